@@ -66,17 +66,24 @@
         __ca_rotation_required_files: [new.pem]
       when: not ansible_check_mode
 
-- name: Step 4 - Fail unless every host trusts the new root
+- name: Step 4 - Fail unless every host trusts the new root and the CA signs with it
   hosts: localhost
   strategy: ansible.builtin.linear
   connection: local
   gather_facts: false
   vars: *controller
+  module_defaults: *connection
   tasks:
     - name: Check the trust stores of all hosts
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: require_trust
+      when: not ansible_check_mode
+
+    - name: Check that the rebuilt CA signs with the new root
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: probe
       when: not ansible_check_mode
 
 - name: Step 5 - Reissue the host certificates
@@ -101,12 +108,10 @@
   vars: *controller
   module_defaults: *connection
   tasks:
-    - name: Reissue the cert-manager certificates, one at a time
-      ansible.builtin.include_role:
+    - name: Renew the cert-manager Certificates, one at a time
+      ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: cert_manager
-      loop: "{{ ca_rotation_cert_manager | default([]) }}"
-      when: not ansible_check_mode
 
 - name: Step 7 - Verify that no client rejects a server
   hosts: localhost

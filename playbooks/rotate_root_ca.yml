@@ -118,12 +118,10 @@
   vars: *controller
   module_defaults: *connection
   tasks:
-    - name: Reissue the cert-manager certificates, one at a time
-      ansible.builtin.include_role:
+    - name: Renew the cert-manager Certificates, one at a time
+      ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: cert_manager
-      loop: "{{ ca_rotation_cert_manager | default([]) }}"
-      when: not ansible_check_mode
 
 - name: Step 8 - Verify that every server uses the new root and that no client rejects a server
   hosts: localhost

@@ -16,5 +16,5 @@ minor_changes:
     certificates.
 known_issues:
   - >-
-    ca_issuer, ca_rotation - support for SPIRE and cert-manager is based on their documentation, and was not tested with real servers.
+    ca_rotation - cert-manager was tested with its CA issuer only, not with its Vault and ACME issuers.
   - trust_store - support for RHEL and SUSE is based on their manual pages. Only Debian 12 was tested.

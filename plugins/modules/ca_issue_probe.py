@@ -13,6 +13,7 @@ version_added: 1.0.0
 description:
   - Requests a certificate from Vault's PKI secrets engine (C(issue/ROLE)) or from step-ca (with a one-time token from a
     JWK provisioner), and returns its fields. The private key is discarded.
+  - If O(root) is set, the module verifies the signatures of the chain, and fails unless the chain ends at that root.
   - ACME, cert-manager and SPIRE clients renew their certificates automatically. To check those certificates, use
     M(custodes.security_dr.tls_endpoint_info) after a renewal.
 author: the custodes.security_dr authors (@custodes)
@@ -34,6 +35,7 @@ attributes:
       - Each run issues a new certificate.
 requirements:
   - cryptography >= 42
+  - pyOpenSSL >= 23, if O(root) is set
 options:
   pki_mount:
     description:
@@ -68,6 +70,11 @@ options:
       - Lifetime of the certificate, such as V(5m). Defaults to the lifetime set by the role or the provisioner.
     type: str
     default: ""
+  root:
+    description:
+      - PEM file of the roots that may issue the certificate. The module trusts no other root for this check.
+      - O(ca_cert), in contrast, verifies only the connection to the authority.
+    type: path
 """
 
 EXAMPLES = r"""
@@ -113,9 +120,15 @@ certificate:
   type: str
   sample: "-----BEGIN CERTIFICATE-----..."
 issuer_fingerprints:
-  description: SHA-256 fingerprints of the issuing certificates in the chain, in hexadecimal. The root is not
-    included for step-ca, which does not send it.
+  description: SHA-256 fingerprints of the chain that the authority sent, in hexadecimal. This list is not verified,
+    and can contain a root that did not sign the certificate. step-ca does not send its root.
   returned: success
+  type: list
+  elements: str
+  sample: [5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9]
+anchors:
+  description: SHA-256 fingerprints of the certificates in O(root) that verify the chain, in hexadecimal.
+  returned: if O(root) is set
   type: list
   elements: str
   sample: [5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9]
@@ -128,14 +141,19 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificat
     CRYPTOGRAPHY_IMPORT_ERROR,
     create_csr,
     describe_certificate,
+    parse_certificate,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.providers import open_authority
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import read_regular
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,
     CA_SPEC,
     CONNECTION_SPEC,
     SecurityDrModule,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import IMPORT_ERROR, Bundle, verify_chain
 
 
 def main() -> None:
@@ -151,6 +169,7 @@ def main() -> None:
             "provisioner": {"type": "str"},
             "provisioner_password": {"type": "str", "no_log": True},
             "ttl": {"type": "str", "default": ""},
+            "root": {"type": "path"},
         },
         vault=False,
         required_if=[
@@ -160,15 +179,39 @@ def main() -> None:
     )
     if CRYPTOGRAPHY_IMPORT_ERROR is not None:
         module.fail_json(msg=missing_required_lib("cryptography"), exception=str(CRYPTOGRAPHY_IMPORT_ERROR))
+    if module.params["root"] is not None and IMPORT_ERROR is not None:
+        module.fail_json(msg=missing_required_lib("pyOpenSSL"), exception=str(IMPORT_ERROR))
     if module.params["provider"] == "vault_pki":
         module.need_hvac()
     module.run(lambda: _probe(module))
 
 
 def _probe(module: SecurityDrModule) -> dict[str, Any]:
+    root = module.params["root"]
+    try:
+        bundle = None if root is None else Bundle(read_regular(root, MAX_BYTES), root)
+    except OSError as error:
+        raise CaError(f"Cannot read the root file {root}: {error.strerror}. No certificate was requested.") from error
     chain = _request_chain(module)
     issuers = [describe_certificate(pem, "the authority")["fingerprint_sha256"] for pem in chain[1:]]
-    return {"changed": True, **describe_certificate(chain[0], "the authority"), "issuer_fingerprints": issuers}
+    result = {"changed": True, **describe_certificate(chain[0], "the authority"), "issuer_fingerprints": issuers}
+    return {**result, "anchors": _find_anchors(chain, bundle, module.params)} if bundle else result
+
+
+def _find_anchors(chain: list[str], bundle: Bundle, options: dict[str, Any]) -> list[str]:
+    certificates = [parse_certificate(pem, "the authority") for pem in chain]
+    verdict = verify_chain(certificates, bundle)
+    if verdict.chain_valid:
+        return verdict.anchors
+    if options["provider"] == "vault_pki":
+        source = f"role {options['pki_mount']}/{options['role']}"
+        settings = "the role's issuer_ref, the issuer's manual_chain, and which root signed the intermediate"
+    else:
+        source, settings = f"provisioner {options['provisioner']}", "crt and key in ca.json, and reload step-ca"
+    raise CaError(
+        f"The {source} issued a certificate from {verdict.issuer} that does not verify with {bundle.source}. "
+        f"Check {settings}. Details: {verdict.reason}"
+    )
 
 
 def _request_chain(module: SecurityDrModule) -> list[str]:

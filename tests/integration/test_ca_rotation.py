@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import json
 import re
-import threading
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -19,12 +18,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority import NewRoot
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import describe_certificate
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.vault_pki import VaultPki
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
 from cryptography import x509
 from lab import Lab
-from lab.endpoint import TlsServer, connect
+from lab.endpoint import TlsServer, connect, keep_connecting
 from lab.pki import Authority, write_private
 from lab.playbook import FORKED_MODULES, Finished, Playbook
 
@@ -32,29 +30,6 @@ HERE = Path(__file__).with_name("ca")
 ROLE = "custodes.security_dr.ca_rotation"
 ROTATE, RECOVER = "playbooks/rotate_root_ca.yml", "playbooks/recover_ca.yml"
 HOSTS = ("host-1", "host-2")
-
-
-class Client(threading.Thread):
-    """Client that connects repeatedly with the trust store of a host, and records every rejected certificate."""
-
-    def __init__(self, bundle: Path, port: int) -> None:
-        super().__init__(daemon=True)
-        self.bundle, self.port = bundle, port
-        self.successful_connections = 0
-        self.tls_errors: list[str] = []
-        self._stopped = threading.Event()
-
-    def run(self) -> None:
-        while not self._stopped.wait(0.2):
-            try:
-                connect(self.bundle, self.port)
-                self.successful_connections += 1
-            except OSError as error:
-                self.tls_errors.append(str(error))
-
-    def stop(self) -> None:
-        self._stopped.set()
-        self.join()
 
 
 class VaultSite:
@@ -90,6 +65,11 @@ class VaultSite:
     def issuers(self) -> list[str]:
         """Return the issuer of each server's certificate, as seen by a client on the same host."""
         return [connect(self.bundle(host), server.port) for host, server in self.servers.items()]
+
+    def connections(self) -> list[tuple[Path, int]]:
+        """Return each host's bundle with the next host's port, because a client and its server change separately."""
+        ports = [server.port for server in self.servers.values()]
+        return list(zip(map(self.bundle, HOSTS), [*ports[1:], ports[0]], strict=True))
 
     def server_pems(self) -> list[bytes]:
         """Return the certificate file of each server, with key and chain."""
@@ -134,9 +114,6 @@ class VaultSite:
         (directory / "play.json").write_text(json.dumps([play]))
         (directory / "hosts.json").write_text(json.dumps(inventory))
         base_variables = {
-            "__ca_rotation_fingerprints": {
-                "new": describe_certificate(self.pki.issuer("root-2").certificate, "Vault")["fingerprint_sha256"]
-            },
             "ansible_python_interpreter": "{{ ansible_playbook_python }}",
         }
         base_playbook = self.playbook(str(directory / "play.json"), ca_rotation_old="root-1", ca_rotation_new="root-2")
@@ -215,10 +192,7 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
     """Rotate a root despite failed checks and an interruption, without affecting clients."""
     rotate = vault_site.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2")
     old_certificate = vault_site.server_pems()[0]
-    clients = [Client(vault_site.bundle(host), server.port) for host, server in vault_site.servers.items()]
-    for client in clients:
-        client.start()
-    try:
+    with keep_connecting("Vault PKI rotation", vault_site.connections()):
         check_run = assert_succeeded(rotate.run("--check"), vault_site)
         assert "root-2 would be created" in check_run.flat_output
         assert [issuer.name for issuer in vault_site.pki.issuers()] == ["root-1"]
@@ -272,11 +246,6 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
         rerun = assert_succeeded(rotate.run(**confirmation), vault_site)
         assert rerun.output.count("changed=0") == len(HOSTS) + 1
         assert_refused(rotate.run(), "is already retired")
-    finally:
-        for client in clients:
-            client.stop()
-    assert [client.tls_errors for client in clients] == [[], []]
-    assert min(client.successful_connections for client in clients) > 50
 
     # The removed root is not trusted again if a server reverts to its old certificate.
     new_certificate = vault_site.server_pems()[0]
@@ -316,7 +285,7 @@ def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
     assert_refused(steps, "run the playbook again with ca_rotation_retire set to that name")
     assert not vault_site.pki.issuer("root-1").revoked
     # The check of Vault's roles runs after the operator's activation tasks.
-    assert "Vault's role other/web issues from CN=other, not from root-2" in steps.flat_output
+    assert "The role other/web issued a certificate from CN=other that does not verify with" in steps.flat_output
     assert (vault_site.directory / "activated").read_text() == "root-2"
 
 
@@ -324,26 +293,27 @@ def test_playbook_recovers_a_rebuilt_authority(vault_site: VaultSite) -> None:
     """Recover from the loss of a mount and its key. The rebuilt mount has another root."""
     lost_issuer = vault_site.pki.issuer("default")
     vault_site.inventory_roots = [{"name": lost_issuer.name, "content": lost_issuer.certificate, "state": "present"}]
-    vault_site.vault.request("DELETE", "sys/mounts/pki")
-    vault_site.mount("rebuilt")
-    before = vault_site.issuers()
-    recover = vault_site.playbook(RECOVER, ca_rotation_new="rebuilt")
-    assert_refused(
-        recover.run(ca_rotation_new="other"), "other is not the default issuer of pki. Available issuers: rebuilt."
-    )
-    issuer_id = vault_site.pki.issuer("rebuilt").id
-    assert (
-        "is not the default issuer"
-        not in assert_succeeded(recover.run("--check", ca_rotation_new=issuer_id), vault_site).flat_output
-    )
-    assert vault_site.issuers() == before
-    assert_refused(
-        recover.run("--limit", "localhost,host-1"), "could not verify that these hosts trust rebuilt: host-2"
-    )
-    assert vault_site.issuers() == before
-    assert_succeeded(recover.run(), vault_site)
-    assert vault_site.issuers() == ["rebuilt", "rebuilt"]
-    assert [vault_site.roots(host) for host in HOSTS] == [["rebuilt", lost_issuer.name]] * 2
+    with keep_connecting("Vault PKI rebuild", vault_site.connections()):
+        vault_site.vault.request("DELETE", "sys/mounts/pki")
+        vault_site.mount("rebuilt")
+        before = vault_site.issuers()
+        recover = vault_site.playbook(RECOVER, ca_rotation_new="rebuilt")
+        assert_refused(
+            recover.run(ca_rotation_new="other"), "other is not the default issuer of pki. Available issuers: rebuilt."
+        )
+        issuer_id = vault_site.pki.issuer("rebuilt").id
+        assert (
+            "is not the default issuer"
+            not in assert_succeeded(recover.run("--check", ca_rotation_new=issuer_id), vault_site).flat_output
+        )
+        assert vault_site.issuers() == before
+        assert_refused(
+            recover.run("--limit", "localhost,host-1"), "could not verify that these hosts trust rebuilt: host-2"
+        )
+        assert vault_site.issuers() == before
+        assert_succeeded(recover.run(), vault_site)
+        assert vault_site.issuers() == ["rebuilt", "rebuilt"]
+        assert [vault_site.roots(host) for host in HOSTS] == [["rebuilt", lost_issuer.name]] * 2
     rerun = assert_succeeded(recover.run(), vault_site)
     assert rerun.output.count("changed=0") == len(HOSTS) + 1
 

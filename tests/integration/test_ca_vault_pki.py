@@ -40,7 +40,7 @@ def test_a_root_is_rotated(lab: Lab) -> None:
     client.write_data("pki/roles/mail", data={"allow_any_name": True})
     with pytest.raises(
         CaError,
-        match=r"was not revoked because these roles in pki still use it: web\. Run this command for each role: "
+        match=r"was not revoked because these roles in pki still use it: web\. .* for example: "
         r"vault patch pki/roles/web issuer_ref=default",
     ):
         pki.retire("old")

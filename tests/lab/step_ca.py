@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A real step-ca with its own root, an intermediate and one JWK provisioner."""
+"""A real step-ca with its own root, an intermediate, a JWK provisioner and an ACME provisioner."""
 
 from __future__ import annotations
 
@@ -35,19 +35,35 @@ class StepCaServer(Server):
         directory: directory for its files and its log.
         address: address to listen on.
         name: name of its root.
+        port: port to listen on; defaults to a free port.
+        challenge_port: port on which step-ca validates HTTP challenges. Without it, step-ca offers no ACME.
     """
 
-    def __init__(self, directory: Path, address: str = "127.0.0.1", name: str = "custodes lab step") -> None:
+    def __init__(
+        self,
+        directory: Path,
+        address: str = "127.0.0.1",
+        name: str = "custodes lab step",
+        *,
+        port: int = 0,
+        challenge_port: int = 0,
+    ) -> None:
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         self.password = secrets.token_urlsafe(12)
         """Password of the provisioner's key."""
-        self.port = free_port()
+        self.port = port or free_port()
         self.url = f"https://{address}:{self.port}"
         self.root_file = directory / "root.pem"
         config = directory / "ca.json"
-        _create_authority(directory, name)
-        write_private(config, json.dumps(self._config(directory, address), indent=2).encode())
-        super().__init__("step-ca", [str(step_ca_binary()), str(config)], directory, ready=self.ready)
+        create_authority(directory, name)
+        settings, options = self._config(directory, address), []
+        if challenge_port:
+            claims = {"defaultTLSCertDuration": "168h", "maxTLSCertDuration": "168h"}
+            settings["authority"]["provisioners"].append({"type": "ACME", "name": "acme", "claims": claims})
+            # step-ca accepts a port other than 80 only with --insecure.
+            options = ["--insecure", "--acme-http-port", str(challenge_port)]
+        write_private(config, json.dumps(settings, indent=2).encode())
+        super().__init__("step-ca", [str(step_ca_binary()), *options, str(config)], directory, ready=self.ready)
 
     def ready(self) -> bool:
         """Return whether ``/health`` returns 200."""
@@ -91,8 +107,9 @@ def provisioner_key(password: str, content: str = "A256GCM", iterations: int = 2
     return public, ".".join([protected, *map(_base64url, parts)])
 
 
-def _create_authority(directory: Path, name: str) -> None:
+def create_authority(directory: Path, name: str) -> None:
     """Write root.pem, intermediate.pem and the key of the intermediate (mode 0600). Discard the key of the root."""
+    directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     now = dt.datetime.now(dt.timezone.utc)
     root_key, key = ec.generate_private_key(ec.SECP256R1()), ec.generate_private_key(ec.SECP256R1())
     issuer = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, f"{name} root")])

@@ -11,6 +11,7 @@ from .errors import CaError
 
 try:
     from cryptography import x509
+    from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import ec
     from cryptography.x509.oid import NameOID
@@ -81,6 +82,15 @@ def subject_key_id(pem: str, source: str) -> str:
     except (ValueError, TypeError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType) as error:
         raise CaError(f"{source} returned a certificate with an invalid extension: {error}.") from error
     return extension.value.digest.hex()
+
+
+def is_signed_by(pem: str, issuer_pem: str) -> bool:
+    """Return whether the issuer's name and key match the certificate. Return False if a certificate is invalid."""
+    try:
+        parse_certificate(pem, "").verify_directly_issued_by(parse_certificate(issuer_pem, ""))
+    except (CaError, InvalidSignature, UnsupportedAlgorithm, TypeError, ValueError):
+        return False
+    return True
 
 
 def create_csr(name: str) -> str:

@@ -13,22 +13,25 @@ Source of paths and fields: Vault's API documentation, "PKI secrets engine" (sin
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Optional
 
 from ..host.untrusted import DataError, check_types
 from ..vault.errors import VaultApiError
 from .authority import NewRoot
-from .certificates import describe_issuer, describe_missing, parse_certificate, total_lifetime
+from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, total_lifetime
 from .errors import CaError
 
 ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
 """Key types of a root and their sizes in bits, chosen for a lifetime of years."""
 
+_ISSUING = "issuing-certificates"
+
 _FIELDS = {
     **dict.fromkeys(("issuer_id", "issuer_name", "issuer_ref", "key_id", "default", "certificate", "issuing_ca"), str),
     **dict.fromkeys(("revoked", "default_follows_latest_issuer"), bool),
+    "usage": str,
     "keys": [str],
     "ca_chain": [str],
 }
@@ -48,6 +51,7 @@ class Issuer:
         certificate: certificate in PEM.
         key_id: ID of the key, or empty if the mount does not have the key. In that case, the issuer cannot sign.
         revoked: whether the issuer is revoked.
+        usage: the operations that Vault allows for the issuer.
     """
 
     id: str
@@ -55,6 +59,23 @@ class Issuer:
     certificate: str
     key_id: str
     revoked: bool
+    usage: tuple[str, ...]
+
+    def is_renewed(self, issuers: Iterable[Issuer]) -> bool:
+        """Return whether this is a root, and another root with the same key and subject issues certificates."""
+        return any(
+            other.id != self.id
+            and other.key_id == self.key_id
+            and not other.revoked
+            and _ISSUING in other.usage
+            and is_signed_by(self.certificate, other.certificate)
+            and is_signed_by(other.certificate, self.certificate)
+            for other in issuers
+        )
+
+    def is_retired(self, issuers: Iterable[Issuer]) -> bool:
+        """Return whether `VaultPki.retire` has nothing left to do. `issuers` are all issuers of the mount."""
+        return self.revoked or (_ISSUING not in self.usage and self.is_renewed(issuers))
 
 
 class VaultPki:
@@ -73,6 +94,7 @@ class VaultPki:
             certificate=data.get("certificate") or "",
             key_id=data.get("key_id") or "",
             revoked=bool(data.get("revoked")),
+            usage=tuple((data.get("usage") or _ISSUING).split(",")),
         )
 
     def issuers(self) -> list[Issuer]:
@@ -96,40 +118,44 @@ class VaultPki:
     def describe_issuers(self) -> list[dict[str, Any]]:
         """See CertificateAuthority. The active issuer is the default of the mount."""
         default = self.default_issuer_id()
-        rows = []
-        for key in self._list_issuer_ids():
+        rows, issuers = {}, []
+        keys = self._list_issuer_ids()
+        for key in keys:
             try:
-                issuer = self.issuer(key)
+                issuers.append((key, self.issuer(key)))
             except (CaError, VaultApiError) as error:
                 state = "active" if key == default else "unknown"
-                rows.append({"id": key, "name": "", "state": state, **describe_missing(error)})
-                continue
-            if issuer.revoked:
+                rows[key] = {"id": key, "name": "", "state": state, **describe_missing(error)}
+        for key, issuer in issuers:
+            if issuer.is_retired(other for _key, other in issuers):
                 state = "retired"
             elif issuer.id == default:
                 state = "active"
             else:
                 state = "standby" if issuer.key_id else "trusted"
-            rows.append(
-                {
-                    "id": issuer.id,
-                    "name": issuer.name,
-                    "state": state,
-                    **describe_issuer(issuer.certificate, self.mount),
-                }
-            )
-        return rows
+            details = describe_issuer(issuer.certificate, self.mount)
+            rows[key] = {"id": issuer.id, "name": issuer.name, "state": state, **details}
+        return [rows[key] for key in keys]
 
     def prepare(self, root: NewRoot, dry_run: bool = False) -> tuple[Optional[str], bool]:
         """See RotatingAuthority. The root's key never leaves Vault.
 
-        A repeated call finds the root by name, so an interrupted rotation can continue. The default issuer does not
-        change, even if default_follows_latest_issuer is set, because no host trusts the new root yet.
+        A repeated call finds the root by name or ID, so an interrupted rotation can continue. The default issuer does
+        not change, even if default_follows_latest_issuer is set, because no host trusts the new root yet.
 
-        Raises CaError if the lifetime of the root with this name is shorter than `ttl`.
+        Raises CaError if the root with this name is retired, or if its lifetime is shorter than `ttl`.
         """
         requested_seconds = parse_duration(root.ttl)
-        root_issuer, created = next((issuer for issuer in self.issuers() if issuer.name == root.name), None), False
+        issuers = self.issuers()
+        root_issuer, created = (
+            next((issuer for issuer in issuers if root.name in (issuer.name, issuer.id)), None),
+            False,
+        )
+        if root_issuer and root_issuer.is_retired(issuers):
+            raise CaError(
+                f"Cannot prepare {root.name} in {self.mount}: this issuer is retired. Nothing was changed. "
+                "Use another name for the new root."
+            )
         if root_issuer is None:
             if dry_run:
                 return None, True
@@ -157,11 +183,12 @@ class VaultPki:
         """Make an issuer the default and verify the result. Return whether anything changed. A dry run changes nothing.
 
         Raises:
-            CaError: the issuer has no key, is revoked or has an invalid certificate, or Vault did not store it.
+            CaError: the issuer cannot sign or has an invalid certificate, or Vault did not store it.
         """
         issuer = self.issuer(reference)
-        if not issuer.key_id or issuer.revoked:
-            problem = "is revoked" if issuer.revoked else "has no key in this mount"
+        if not issuer.key_id or issuer.revoked or _ISSUING not in issuer.usage:
+            problem = f"lacks the usage {_ISSUING}" if issuer.key_id else "has no key in this mount"
+            problem = "is revoked" if issuer.revoked else problem
             raise CaError(
                 f"Issuer {reference} of {self.mount} {problem}, so it cannot sign and was not made the default. "
                 "Specify another issuer, or prepare a new one."
@@ -182,27 +209,43 @@ class VaultPki:
     def retire(self, reference: str, dry_run: bool = False) -> bool:
         """Revoke an issuer permanently. Return whether anything changed. A dry run changes nothing.
 
+        A root that was renewed with the same key only loses the right to issue. Vault would list it on the CRL that
+        both roots share, and clients that still trust it and check CRLs would reject every certificate.
+
         Raises:
-            CaError: the issuer is the default or a role uses it. Revoking it would stop certificate issuance.
+            CaError: the issuer is the default, or a role uses it.
+            VaultError: the token may not read all roles.
         """
-        issuer = self.issuer(reference)
-        if issuer.revoked:
+        issuer, issuers = self.issuer(reference), self.issuers()
+        if issuer.is_retired(issuers):
             return False
         if self.default_issuer_id() == issuer.id:
             raise CaError(
                 f"Issuer {reference} is still the default of {self.mount}, so it was not revoked. "
                 "Activate its successor first."
             )
-        bound_roles = self._find_roles_using(issuer)
+        bound_roles = self._find_roles_using(issuer, issuers)
         if bound_roles:
             raise CaError(
                 f"Issuer {reference} was not revoked because these roles in {self.mount} still use it: "
-                f"{', '.join(bound_roles)}. "
-                f"Run this command for each role: vault patch {self.mount}/roles/{bound_roles[0]} issuer_ref=default"
+                f"{', '.join(bound_roles)}. Their issuer_ref is this issuer, or an intermediate that it signed. "
+                f"Set another issuer for each role, for example: vault patch {self.mount}/roles/{bound_roles[0]} "
+                "issuer_ref=default"
             )
         if dry_run:
             return True
-        self._call("POST", f"issuer/{issuer.id}/revoke", {})
+        if issuer.is_renewed(issuers):
+            # POST would reset all other settings of the issuer.
+            body = {"usage": [usage for usage in issuer.usage if usage != _ISSUING]}
+            headers = {"Content-Type": "application/merge-patch+json"}
+            self._request("PATCH", f"{self.mount}/issuer/{issuer.id}", json=body, headers=headers)
+        else:
+            self._call("POST", f"issuer/{issuer.id}/revoke", {})
+        if not self.issuer(issuer.id).is_retired(issuers):
+            raise CaError(
+                f"{self.mount} accepted the retirement of {reference}, but does not report the issuer as retired. "
+                f"Check the issuer: vault read {self.mount}/issuer/{issuer.id}"
+            )
         return True
 
     def issue(self, name: str, role: str, ttl: str = "") -> list[str]:
@@ -216,7 +259,7 @@ class VaultPki:
             ttl: lifetime of the certificate; defaults to the role's TTL.
 
         Returns:
-            The chain in PEM, with the certificate first and the root last.
+            The certificate and the chain that Vault lists for it, in PEM. With manual_chain, that list can be wrong.
         """
         body = {"common_name": name, **({"ttl": ttl} if ttl else {})}
         data = self._call("POST", f"issue/{role}", body)
@@ -224,21 +267,28 @@ class VaultPki:
         ca_chain = data.get("ca_chain") or [self._require_field(data, "issuing_ca", f"issue/{role}")]
         return [certificate, *ca_chain]
 
-    def _find_roles_using(self, issuer: Issuer) -> list[str]:
-        """Return the roles that refer to the issuer by ID or name. Roles that the token cannot read are skipped."""
-        role_names = []
-        for name in self._read_if_permitted("LIST", "roles").get("keys") or []:
-            role = self._read_if_permitted("GET", f"roles/{name}")
-            if role.get("issuer_ref") in {issuer.id, issuer.name} - {""}:
-                role_names.append(str(name))
-        return role_names
+    def _find_roles_using(self, issuer: Issuer, issuers: list[Issuer]) -> list[str]:
+        """Return the roles that refer to the issuer, or to an intermediate below it, by ID or name."""
+        affected = [issuer]
+        # The intermediates of a renewed root also verify with its successor.
+        for parent in () if issuer.is_renewed(issuers) else affected:
+            affected.extend(
+                [
+                    child
+                    for child in issuers
+                    if child not in affected and is_signed_by(child.certificate, parent.certificate)
+                ]
+            )
+        references = {reference for entry in affected for reference in (entry.id, entry.name) if reference}
+        names = self._read_roles("LIST", "roles").get("keys") or []
+        return [name for name in names if self._read_roles("GET", f"roles/{name}").get("issuer_ref") in references]
 
-    def _read_if_permitted(self, method: str, path: str) -> Mapping[str, Any]:
-        """Return the data of a path, or an empty mapping if the path does not exist or access is denied."""
+    def _read_roles(self, method: str, path: str) -> Mapping[str, Any]:
+        """Return the data of a path, or an empty mapping if the path does not exist."""
         try:
             return self._call(method, path)
         except VaultApiError as error:
-            if error.status in (403, 404):
+            if error.status == 404:
                 return {}
             raise
 

@@ -19,21 +19,26 @@ ca_rotation_new_file: ""
 
 # Hosts that must trust the root, and the CA bundle that the role reads on each host to verify its trust store.
 ca_rotation_hosts: all
-ca_rotation_bundle: /etc/ssl/certs/ca-certificates.crt
+ca_rotation_bundle: ""
 ca_rotation_trust_role: custodes.security_dr.trust_store
 
 # All servers that use a certificate from this CA.
 ca_rotation_endpoints: []
 ca_rotation_wait: 60
 
-# Test certificates to request from Vault. Each entry has the keys role, name and, optionally, mount.
+# Test certificates that must verify with the new root. Each entry has a name. For Vault, add role and, optionally, mount.
 ca_rotation_probes: []
+# The url, provisioner and provisioner_password of step-ca, for the probes without a role.
+ca_rotation_step_ca: {}
 
 # Custom task files on the controller.
 ca_rotation_activate_tasks: ""
 ca_rotation_reissue_tasks: ""
 ca_rotation_reissue_services: []
+
+# cert-manager Certificates to renew, and the options for the connection to their cluster.
 ca_rotation_cert_manager: []
+ca_rotation_kubernetes: {}
 
 # To retire the old root, set this option to its name. Do so only when no certificate from that root is in use.
 ca_rotation_retire: ""

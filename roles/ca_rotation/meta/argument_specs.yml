@@ -64,8 +64,9 @@ argument_specs:
         default: all
       ca_rotation_bundle:
         description: File on each host that contains all trusted roots. The role reads it to verify the trust store.
-        type: path
-        default: /etc/ssl/certs/ca-certificates.crt
+          Defaults to the bundle of the host's distribution.
+        type: str
+        default: ""
       ca_rotation_trust_role:
         description:
           - Role that updates the trust store of a host. It takes C(trust_store_roots) and C(trust_store_endpoint_scan).
@@ -80,26 +81,35 @@ argument_specs:
         elements: dict
         default: []
       ca_rotation_wait:
-        description: Time to wait for servers to present their new certificates, in seconds.
+        description: Time to wait for servers to present their new certificates, and for each cert-manager issuance, in seconds.
         type: int
         default: 60
       ca_rotation_probes:
-        description: Vault PKI roles that must issue from the new root. The playbook requests a test certificate from each.
+        description:
+          - Test certificates to request before any certificate is reissued. Each must verify with the new root alone.
+          - The probes run with every value of C(ca_rotation_provider).
         type: list
         elements: dict
         default: []
         options:
           role:
-            description: Name of the Vault PKI role.
+            description: Name of the Vault PKI role. If omitted, the CA in C(ca_rotation_step_ca) issues the certificate.
             type: str
-            required: true
           mount:
             description: Mount path of the PKI secrets engine that contains the role. Defaults to C(ca_rotation_mount).
             type: str
           name:
-            description: DNS name of the test certificate. The Vault PKI role must allow this name.
+            description: DNS name of the test certificate. The role or the provisioner must allow this name.
             type: str
             required: true
+      ca_rotation_step_ca:
+        description:
+          - The C(url) of step-ca, and the C(provisioner) and C(provisioner_password) of a JWK provisioner, for the probes
+            without a role. Encrypt the password with Ansible Vault.
+          - The roots of the rotation verify the connection. If a proxy with another certificate is in front of step-ca, add C(ca_cert).
+        type: dict
+        default: {}
+        no_log: true
       ca_rotation_activate_tasks:
         description: >-
           Task file that makes the CA sign with the new root. It runs on the controller. The tasks must be idempotent.
@@ -118,8 +128,8 @@ argument_specs:
         default: []
       ca_rotation_cert_manager:
         description:
-          - List of cert-manager Certificate resources to reissue. The controller needs access to Kubernetes. This
-            feature follows the cert-manager documentation, but has not been tested on a cluster.
+          - cert-manager Certificates that must verify with the new root. The playbooks renew them if necessary. The
+            controller needs the Python package C(kubernetes) and the permissions in C(docs/guides/cert-manager.md).
         type: list
         elements: dict
         default: []
@@ -132,6 +142,13 @@ argument_specs:
             description: Name of the Certificate.
             type: str
             required: true
+      ca_rotation_kubernetes:
+        description: >-
+          Kubernetes connection options, as accepted by M(custodes.security_dr.cert_manager_certificate). If empty, the
+          role uses the environment and the default kubeconfig.
+        type: dict
+        default: {}
+        no_log: true
       ca_rotation_retire:
         description: >-
           Set this to the name of the old root to confirm that you want to retire it. If empty, the old root remains
@@ -151,6 +168,10 @@ argument_specs:
     short_description: Create the new root
     description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
+  find_bundle:
+    short_description: Find the bundle of a host's system trust store
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
+    options: *options
   trust:
     short_description: Add a root to the trust store of a host
     description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
@@ -165,6 +186,10 @@ argument_specs:
     options: *options
   activate:
     short_description: Issue certificates from the new root
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
+    options: *options
+  probe:
+    short_description: Verify that the certificate authority signs with the new root
     description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   reissue:

@@ -66,6 +66,20 @@
     __ca_rotation_fingerprints: >-
       {{ dict(__ca_rotation_pem | zip(__ca_rotation_root_check.certificates | map(attribute='fingerprint_sha256'))) }}
 
+- name: Fail if both roots are the same certificate
+  ansible.builtin.fail:
+    msg: "{{ ca_rotation_old }} and {{ ca_rotation_new }} are the same certificate. No host was changed. Provide two different roots."
+  when: __ca_rotation_fingerprints.old | default('') == __ca_rotation_fingerprints.new
+
+- name: Fail if a probe has no CA
+  ansible.builtin.fail:
+    msg: >-
+      An entry of ca_rotation_probes has no role. No host was changed. Add the Vault role, or set url, provisioner and provisioner_password in
+      ca_rotation_step_ca.
+  when:
+    - ca_rotation_probes | rejectattr('role', 'defined') | length > 0
+    - "['url', 'provisioner', 'provisioner_password'] is not subset(ca_rotation_step_ca.keys())"
+
 - name: Group the hosts that must trust the roots
   ansible.builtin.add_host:
     name: "{{ item }}"
@@ -85,13 +99,21 @@
     ca_cert: "{{ __ca_rotation_directory }}/new.pem"
   register: __ca_rotation_initial_scan
 
-- name: Fail if the new root expires before the old root
-  ansible.builtin.assert:
-    that: __ca_rotation_root_check.certificates[-1].not_after >= __ca_rotation_root_check.certificates[0].not_after
-    fail_msg: >-
-      {{ ca_rotation_new }} expires on {{ __ca_rotation_root_check.certificates[-1].not_after }}, before
-      {{ ca_rotation_old }}. No host was changed. Create a root with another name and a longer lifetime.
-    quiet: true
-  # Skip this check if servers already use the new root, as they do after a CA recovery.
-  # A root that replaces a lost root is allowed to expire before the lost root.
-  when: __ca_rotation_initial_scan.certificates | selectattr('chain_valid', 'defined') | selectattr('chain_valid') | length == 0
+# A root that replaces a lost root may expire before the lost root. In that case, servers already need the new root.
+# The scan above cannot show that, because all certificates verify with a root that was renewed with the same key.
+- name: Check a new root that expires before the old root
+  when: __ca_rotation_root_check.certificates[-1].not_after < __ca_rotation_root_check.certificates[0].not_after
+  block:
+    - name: Find the servers that verify only with the new root
+      custodes.security_dr.tls_endpoint_info:
+        endpoints: "{{ ca_rotation_endpoints }}"
+        ca_cert: "{{ __ca_rotation_directory }}/both.pem"
+      register: __ca_rotation_anchor_scan
+
+    - name: Fail if the new root expires before the old root
+      ansible.builtin.assert:
+        that: "[__ca_rotation_fingerprints.new] in __ca_rotation_anchor_scan.certificates | map(attribute='anchors', default=[])"
+        fail_msg: >-
+          {{ ca_rotation_new }} expires on {{ __ca_rotation_root_check.certificates[-1].not_after }}, before
+          {{ ca_rotation_old }}. No host was changed. Create a root with another name and a longer lifetime.
+        quiet: true

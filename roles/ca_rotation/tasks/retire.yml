@@ -10,7 +10,7 @@
 - name: Retire the old root
   when: ca_rotation_retire == ca_rotation_old
   block:
-    - name: Revoke the old root in Vault
+    - name: Retire the old root in Vault
       custodes.security_dr.ca_issuer:
         provider: vault_pki
         pki_mount: "{{ ca_rotation_mount }}"

@@ -1,7 +1,10 @@
 ---
+- name: Find the file that contains all trusted roots
+  ansible.builtin.import_tasks: find_bundle.yml
+
 - name: Fetch this host's trust store to check whether it has the old root
   ansible.builtin.fetch:
-    src: "{{ ca_rotation_bundle }}"
+    src: "{{ ca_rotation_bundle or __ca_rotation_system_store.system_bundle }}"
     dest: "{{ __ca_rotation_directory }}/{{ inventory_hostname }}.bundle.pem"
     flat: true
     fail_on_missing: false

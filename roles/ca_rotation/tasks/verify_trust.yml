@@ -1,7 +1,7 @@
 ---
 - name: Fetch this host's trust store
   ansible.builtin.fetch:
-    src: "{{ ca_rotation_bundle }}"
+    src: "{{ ca_rotation_bundle or __ca_rotation_system_store.system_bundle }}"
     dest: "{{ __ca_rotation_directory }}/{{ inventory_hostname }}.bundle.pem"
     flat: true
   register: __ca_rotation_fetched_bundle

@@ -39,5 +39,7 @@ __ca_rotation_unverified_hosts: >-
   | selectattr('__ca_rotation_trust_check.problems', 'eq', []) | map(attribute='inventory_hostname')) | list }}
 # The operator's other roots stay in the list, because a bundle contains exactly the listed roots.
 __ca_rotation_other_roots: >-
-  {{ hostvars[inventory_hostname].trust_store_roots | default([]) | rejectattr('name', 'in', [ca_rotation_old, ca_rotation_new])
+  {{ hostvars[inventory_hostname].trust_store_roots | default([]) | rejectattr('name', 'in', __ca_rotation_root_names)
   | list }}
+# A recovery does not manage the old root, even if the inventory still sets ca_rotation_old.
+__ca_rotation_root_names: "{{ [ca_rotation_old, ca_rotation_new] if 'old' in hostvars['localhost'].__ca_rotation_pem else [ca_rotation_new] }}"

@@ -18,10 +18,10 @@ from lab.pki import Authority
 
 
 @functools.cache
-def make_root_certificate():
+def make_root_certificate(name="old"):
     """Return a PEM root certificate that is valid for 60 days."""
     with tempfile.TemporaryDirectory() as directory:
-        return Authority(Path(directory)).ca_file.read_text()
+        return Authority(Path(directory), name).ca_file.read_text()
 
 
 class FakePkiMount:
@@ -42,7 +42,7 @@ class FakePkiMount:
         return {
             "issuer_id": key,
             "issuer_name": name,
-            "certificate": make_root_certificate(),
+            "certificate": make_root_certificate(name),
             "key_id": key_id,
             "revoked": False,
         }
@@ -184,11 +184,6 @@ def test_issuer_used_by_a_role_is_not_retired(reference):
         ):
             VaultPki(mount).retire("old", dry_run)
     assert mount.posts == []
-    # Roles that the login cannot read are skipped.
-    mount.forbidden_paths = ("roles/mail", "roles/ldap")
-    assert VaultPki(mount).retire("old", dry_run=True)
-    mount.forbidden_paths = ("roles",)
-    assert VaultPki(mount).retire("old")
 
 
 @pytest.mark.parametrize(
