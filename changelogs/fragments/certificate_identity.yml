@@ -1,5 +1,6 @@
 ---
 bugfixes:
+  - tls_endpoint_info - also verify the second certificate of a server with an RSA and an ECDSA key, and report a bundle that OpenSSL cannot load.
   - trust_store, rotate_root_ca - remove an old root if the certificates also verify with a root that stays, such as a root that was renewed with the same key.
   - trust_store, rotate_root_ca - refuse a cross-certificate that has the name of its issuer. The hosts now need the openssl program.
   - >-

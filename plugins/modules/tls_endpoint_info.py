@@ -98,7 +98,9 @@ EXAMPLES = r"""
 
 RETURN = r"""
 certificates:
-  description: Endpoint results in the order specified, followed by file results.
+  description:
+    - Endpoint results in the order specified, followed by file results.
+    - If an endpoint has both an RSA and an ECDSA certificate, the result for the second one is at the end of the list.
   returned: success
   type: list
   elements: dict
@@ -116,10 +118,11 @@ certificates:
       fingerprint_sha256: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
       anchor: null
       anchors: []
+      missing_intermediates: []
       self_signed: false
       checked_at: "2026-11-27T09:00:00+00:00"
 problems:
-  description: Name and error message for each endpoint or file that failed a check, and for each damaged root.
+  description: Name and error message for each endpoint or file that failed a check, and for a damaged O(ca_cert).
   returned: always
   type: list
   elements: str

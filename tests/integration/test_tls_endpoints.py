@@ -14,9 +14,14 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.endpoints import Endpoint, verify_endpoints
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.endpoints import (
+    Endpoint,
+    EndpointResult,
+    verify_endpoints,
+)
 from lab.pki import Authority
 from lab.receiver import Receiver
+from unit.tls.test_chain import ROOT, RSA_ROOT, make_cert
 
 
 @pytest.fixture(scope="module")
@@ -70,6 +75,38 @@ def test_reports_the_result_of_each_endpoint(authority: Authority, stack: ExitSt
     assert 6 < fields[0]["days_left"] < 8
 
 
+def scan_once(context: ssl.SSLContext, bundle: Bundle) -> tuple[list[EndpointResult], list[str]]:
+    """Scan a server with this context. Return the results, and the server's errors in the two handshakes."""
+    errors: list[str] = []
+
+    def accept() -> None:
+        for _handshake in range(2):
+            with listener.accept()[0] as connection:
+                try:
+                    context.wrap_socket(connection, server_side=True).close()
+                except OSError as error:
+                    errors.append(str(error))
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.settimeout(60)
+        server = threading.Thread(target=accept)
+        server.start()
+        results = verify_endpoints([Endpoint("127.0.0.1", listener.getsockname()[1])], [], bundle, timeout=60)
+        server.join()
+    return results, errors
+
+
+def test_reports_both_certificates_of_a_server_with_two_key_types(authority: Authority, tmp_path: Path) -> None:
+    old = make_cert("127.0.0.1", ROOT, names=["127.0.0.1"], key=RSA_ROOT.key)
+    (tmp_path / "rsa.pem").write_bytes(old.key_pem + old.pem)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(tmp_path / "rsa.pem")
+    context.load_cert_chain(*authority.issue("ecdsa"))
+    results = scan_once(context, Bundle(authority.ca_file.read_bytes() + ROOT.pem, "both.pem"))[0]
+    assert [result.to_dict(0)["anchor"]["subject"] for result in results] == ["CN=custodes lab CA", "CN=Root"]
+    assert results[1].name.endswith(" (RSA)")
+
+
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
 def test_scans_a_server_that_requires_a_client_certificate(
     authority: Authority, stack: ExitStack, version: ssl.TLSVersion
@@ -80,22 +117,8 @@ def test_scans_a_server_that_requires_a_client_certificate(
     context.load_verify_locations(authority.ca_file)
     context.verify_mode = ssl.CERT_REQUIRED
     context.maximum_version = version
-    listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
-    errors: list[str] = []
-
-    def serve() -> None:
-        connection, _address = listener.accept()
-        with connection:
-            try:
-                context.wrap_socket(connection, server_side=True)
-            except OSError as error:
-                errors.append(str(error))
-
-    server = threading.Thread(target=serve)
-    server.start()
-    (result,) = verify_endpoints([Endpoint("127.0.0.1", int(listener.getsockname()[1]))], [], bundle)
-    server.join()
-    assert len(errors) == 1
+    (result,), errors = scan_once(context, bundle)
+    assert len(errors) == 2
     fields = result.to_dict(0)
     assert fields["valid"], fields["reason"]
 

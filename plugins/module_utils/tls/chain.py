@@ -10,15 +10,23 @@ Sources: RFC 5280; OpenSSL's X509_verify_cert(3) and its error codes.
 from __future__ import annotations
 
 import re
+import ssl
+import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, Optional
 
-from .client_checks import describe_position, find_weakness, find_wrong_purpose, get_alt_names, matches_host
+from .client_checks import (
+    describe_position,
+    find_weakness,
+    find_wrong_purpose,
+    get_alt_names,
+    has_readable_extensions,
+    matches_host,
+)
 from .errors import TlsError
-from .roots import trim_after_last_certificate
 
 try:
     from cryptography import x509
@@ -30,7 +38,12 @@ except ImportError as error:
 else:
     IMPORT_ERROR = None
 
-_PEM = re.compile(rb"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", re.DOTALL)
+# Clients recognize the boundaries only as whole lines, or after a byte order mark at the start of the file.
+_PEM = re.compile(
+    rb"(?m)(?:^|\A\xef\xbb\xbf)(-----BEGIN CERTIFICATE-----[ \t\r]*\n[^-]*-----END CERTIFICATE-----)[ \t\r]*$"
+)
+_BEGIN = re.compile(rb"(?m)(?:^|-----)-----BEGIN CERTIFICATE-----")
+_OTHER_LABEL = re.compile(rb"(?m)^-----BEGIN ((?:TRUSTED|X509) CERTIFICATE)-----")
 
 # X509_V_ERR_… error codes from OpenSSL's x509_vfy.h.
 _UNABLE_TO_GET_ISSUER = (2, 20)
@@ -57,6 +70,7 @@ class ChainVerdict:
         anchor: subject and fingerprint of the root that the chain ends at; None if the chain does not verify.
         anchors: fingerprints of the anchor, and of each root that clients fall back to if the roots before it are
             removed. A root that was renewed with the same key, or a cross-certificate, gives a chain several anchors.
+        missing_intermediates: fingerprints of the intermediates that are in the bundle, but not in the chain.
         self_signed: whether the first certificate is signed by its own key, as a root is.
         chain: subject, issuer and expiry of each given certificate, in the given order.
     """
@@ -74,8 +88,14 @@ class ChainVerdict:
     names: list[str]
     anchor: Optional[dict[str, str]]
     anchors: list[str]
+    missing_intermediates: list[str]
     self_signed: bool
     chain: list[dict[str, str]] = field(default_factory=list)
+
+    @property
+    def cause(self) -> str:
+        """The reason without its advice, which is for servers. For a CA, it may recommend a root that must go."""
+        return re.split(r"(?<=\.) (?:Add|Distribute|Reissue|Renew) (?:a|it|its|that|the)\b", self.reason)[0]
 
     def to_dict(self) -> dict[str, Any]:
         """Return the fields as plain values for a module result."""
@@ -91,7 +111,7 @@ class Bundle:
 
     Attributes:
         roots: the certificates by fingerprint, in their order.
-        problems: one message for each damaged certificate. Such a certificate does not hide the other roots.
+        problems: messages about content that clients reject or ignore. Such content does not hide the other roots.
 
     Raises TlsError if `pem` contains no valid certificate.
     """
@@ -99,19 +119,27 @@ class Bundle:
     def __init__(self, pem: bytes, source: str) -> None:
         self.source = source
         self.roots: dict[str, crypto.X509] = {}
-        self.problems: list[str] = []
         # OpenSSL parses the roots, because distributions ship roots that cryptography rejects.
-        for number, block in enumerate(_PEM.findall(trim_after_last_certificate(pem)), 1):
-            try:
+        for block in _PEM.findall(pem):
+            with suppress(crypto.Error):
                 root = crypto.load_certificate(crypto.FILETYPE_PEM, block)
-            except crypto.Error:
-                self.problems.append(
-                    f"{source}: Certificate {number} is damaged, so OpenSSL clients reject the whole file. Remove it."
-                )
-            else:
                 self.roots[root.digest("sha256").decode().replace(":", "").lower()] = root
+        self.problems = [f"{source}: {problem}" for problem in _find_file_problems(pem)]
         if not self.roots:
             raise TlsError(f"{source} contains no PEM certificate. Provide the bundle of root CAs that clients trust.")
+
+
+def _find_file_problems(pem: bytes) -> Iterator[str]:
+    if match := _OTHER_LABEL.search(pem):
+        yield f"The module ignores each {match[1].decode()}, as Go clients do. Convert it with openssl x509."
+    # Not through host/: the file is created exclusively with a random name. Only OpenSSL's file loader reads CRLs, too.
+    with tempfile.NamedTemporaryFile() as file:
+        file.write(pem)
+        file.flush()
+        try:
+            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(file.name)
+        except ssl.SSLError:
+            yield "OpenSSL clients reject the whole file. Check it for damaged entries and for missing line breaks."
 
 
 def parse_certificates(pem: bytes, source: str) -> list[x509.Certificate]:
@@ -120,11 +148,13 @@ def parse_certificates(pem: bytes, source: str) -> list[x509.Certificate]:
     Raises TlsError if a certificate is damaged.
     """
     certificates = []
-    for number, block in enumerate(_PEM.findall(trim_after_last_certificate(pem)), 1):
+    for number, block in enumerate(_PEM.findall(pem), 1):
         try:
             certificates.append(x509.load_pem_x509_certificate(block))
         except (ValueError, x509.InvalidVersion) as error:
             raise TlsError(f"Certificate {number} of {source} is damaged: {error}.") from error
+    if len(certificates) < len(_BEGIN.findall(pem)):
+        raise TlsError(f"A certificate of {source} is damaged: it is truncated, or a line break is missing.")
     return certificates
 
 
@@ -138,8 +168,18 @@ def verify_chain(
         bundle: the trusted roots.
         host: DNS name or address that the first certificate must be valid for.
         at: time to verify the chain at; defaults to the current time.
+
+    Raises TlsError if a certificate cannot be parsed.
     """
-    check_time = at or datetime.now(timezone.utc)
+    try:
+        return _verify_chain(chain, bundle, host, at or datetime.now(timezone.utc))
+    except Exception as error:
+        raise TlsError(f"A certificate cannot be parsed: {type(error).__name__}: {error}.") from error
+
+
+def _verify_chain(
+    chain: Sequence[x509.Certificate], bundle: Bundle, host: Optional[str], check_time: datetime
+) -> ChainVerdict:
     leaf = chain[0]
     roots, self_signed = dict(bundle.roots), _is_self_signed(leaf)
     if host is None and fingerprint(leaf) in roots:
@@ -152,7 +192,8 @@ def verify_chain(
         anchors.append(fingerprint(next_path[-1]))
         del roots[anchors[-1]]
         next_path = _find_path(chain, roots, bundle.source, host, check_time)[1]
-    names = get_alt_names(leaf)
+    # Old roots can have extensions that only OpenSSL accepts, and it must be possible to replace such a root.
+    names = [] if host is None and self_signed and not has_readable_extensions(leaf) else get_alt_names(leaf)
     matches = None if host is None else matches_host(host, leaf)
     sentences = [problem] if problem else []
     if matches is False:
@@ -172,6 +213,7 @@ def verify_chain(
         names=names,
         anchor=_describe(path[-1]) if path else None,
         anchors=anchors,
+        missing_intermediates=[fingerprint(certificate) for certificate in path[1:-1] if certificate not in chain],
         self_signed=self_signed,
         chain=[
             {**_describe(certificate), "not_after": certificate.not_valid_after_utc.isoformat()}

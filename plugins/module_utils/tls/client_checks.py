@@ -70,6 +70,8 @@ def _check_signature_strength(certificate: x509.Certificate) -> str:
 def find_wrong_purpose(path: Sequence[x509.Certificate]) -> Optional[str]:
     """Return why a server may not use this path, or None. The extended key usage of a CA limits all that it signs."""
     for depth, certificate in enumerate(path):
+        if depth and not has_readable_extensions(certificate):
+            continue  # OpenSSL has accepted this CA.
         purposes = _get_extension(certificate, x509.ExtendedKeyUsage)
         if purposes is not None and ExtendedKeyUsageOID.SERVER_AUTH not in purposes:
             label = describe_position(depth, certificate)
@@ -78,6 +80,15 @@ def find_wrong_purpose(path: Sequence[x509.Certificate]) -> Optional[str]:
     if usage is not None and not (usage.digital_signature or usage.key_encipherment or usage.key_agreement):
         return "The certificate is not valid for servers (key usage). Reissue it with digitalSignature."
     return None
+
+
+def has_readable_extensions(certificate: x509.Certificate) -> bool:
+    """Return whether cryptography, which is stricter than OpenSSL, can parse the extensions."""
+    try:
+        _unused = certificate.extensions
+    except Exception:  # noqa: BLE001 - cryptography raises unrelated types
+        return False
+    return True
 
 
 def get_alt_names(certificate: x509.Certificate) -> list[str]:

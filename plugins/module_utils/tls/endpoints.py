@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Optional
 
 from ..host.deadline import disconnect_after
@@ -24,6 +24,8 @@ from .errors import TlsError
 # Callers check chain.IMPORT_ERROR for missing libraries.
 with suppress(ImportError):
     from cryptography import x509
+    from cryptography.exceptions import UnsupportedAlgorithm
+    from cryptography.hazmat.primitives.asymmetric import rsa
     from OpenSSL import SSL
 
 
@@ -35,15 +37,18 @@ class Endpoint:
         host: DNS name or address.
         port: TCP port.
         server_name: name for SNI and for the verification, if it is not the host.
+        key_type: ``RSA`` or ``ECDSA`` to ask for the certificate with that key, or empty to let the server choose.
     """
 
     host: str
     port: int
     server_name: Optional[str] = None
+    key_type: str = ""
 
     @property
     def name(self) -> str:
-        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+        address = f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+        return f"{address} ({self.key_type})" if self.key_type else address
 
 
 @dataclass(frozen=True)
@@ -90,6 +95,10 @@ def fetch_peer_chain(endpoint: Endpoint, timeout: float) -> list[x509.Certificat
     with socket.create_connection((endpoint.host, endpoint.port), timeout) as sock:
         context = SSL.Context(SSL.TLS_CLIENT_METHOD)
         context.set_verify(SSL.VERIFY_NONE)
+        if endpoint.key_type:
+            # In TLS 1.3, the signature algorithms select the certificate, and pyOpenSSL cannot set them.
+            context.set_max_proto_version(SSL.TLS1_2_VERSION)
+            context.set_cipher_list(f"a{endpoint.key_type}".encode())
         connection = SSL.Connection(context, sock)
         name = endpoint.server_name or endpoint.host
         if not _is_address(name):
@@ -121,7 +130,9 @@ def verify_endpoints(
     parallel: int = 64,
     fetch_chain: ChainFetcher = fetch_peer_chain,
 ) -> list[EndpointResult]:
-    """Verify all endpoints in the given order, then all files.
+    """Verify all endpoints in the given order, then all files, then the second certificates of the endpoints.
+
+    A server can have an RSA and an ECDSA certificate from different roots. Each client gets only one of them.
 
     Args:
         timeout: timeout for one endpoint in seconds.
@@ -129,37 +140,55 @@ def verify_endpoints(
     """
     with ThreadPoolExecutor(max_workers=max(1, min(parallel, len(endpoints) or 1))) as pool:
         results = list(pool.map(lambda endpoint: _verify_endpoint(endpoint, bundle, timeout, fetch_chain), endpoints))
-    return results + [_verify_file(path, bundle) for path in files]
+    others = [other for _first, *rest in results for other in rest]
+    return [*(first for first, *_rest in results), *(_verify_file(path, bundle) for path in files), *others]
 
 
-def _verify_endpoint(endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_chain: ChainFetcher) -> EndpointResult:
+def _verify_endpoint(
+    endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_chain: ChainFetcher
+) -> list[EndpointResult]:
+    host = endpoint.server_name or endpoint.host
+    chain, problem = _try_fetch(endpoint, timeout, fetch_chain)
+    if not chain:
+        return [EndpointResult(endpoint.name, None, problem)]
+    results = [_verify_chain(endpoint.name, chain, bundle, host)]
+    other = replace(endpoint, key_type="ECDSA" if _has_rsa_key(chain[0]) else "RSA")
+    other_chain, problem = _try_fetch(other, timeout, fetch_chain)
+    if other_chain and other_chain != chain:
+        results.append(_verify_chain(other.name, other_chain, bundle, host))
+    elif problem and not other_chain:
+        results.append(EndpointResult(other.name, None, problem))
+    return results
+
+
+def _has_rsa_key(certificate: x509.Certificate) -> bool:
+    with suppress(UnsupportedAlgorithm, ValueError):
+        return isinstance(certificate.public_key(), rsa.RSAPublicKey)
+    return False
+
+
+def _try_fetch(endpoint: Endpoint, timeout: float, fetch_chain: ChainFetcher) -> tuple[Sequence[Any], str]:
+    """Return the chain, and the problem to report if it is empty."""
     try:
-        chain = fetch_chain(endpoint, timeout)
+        return fetch_chain(endpoint, timeout), f"{endpoint.name} presented no certificate."
     except TimeoutError:
-        return EndpointResult(endpoint.name, None, f"{endpoint.name} did not respond within {timeout:g} s.")
+        return [], f"{endpoint.name} did not respond within {timeout:g} s."
     except SSL.Error as error:
-        return EndpointResult(
-            endpoint.name, None, f"{endpoint.name} did not complete a TLS handshake: {_error_text(error)}."
-        )
+        # A server without a certificate of the requested key type refuses the handshake.
+        problem = f"{endpoint.name} did not complete a TLS handshake: {_error_text(error)}."
+        return [], "" if endpoint.key_type else problem
     except (OSError, UnicodeError) as error:
         reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
-        return EndpointResult(endpoint.name, None, f"{endpoint.name} cannot be reached: {reason}.")
+        return [], f"{endpoint.name} cannot be reached: {reason}."
     except (ValueError, x509.InvalidVersion) as error:
-        return _report_unparsable(endpoint.name, error)
-    if not chain:
-        return EndpointResult(endpoint.name, None, f"{endpoint.name} presented no certificate.")
-    return _verify_chain(endpoint.name, chain, bundle, endpoint.server_name or endpoint.host)
+        return [], f"A certificate cannot be parsed: {type(error).__name__}: {error}."
 
 
 def _verify_chain(name: str, chain: Sequence[Any], bundle: Bundle, host: Optional[str] = None) -> EndpointResult:
     try:
         return EndpointResult(name, verify_chain(chain, bundle, host))
-    except Exception as error:  # noqa: BLE001 - cryptography parses fields on first use, and raises unrelated types
-        return _report_unparsable(name, error)
-
-
-def _report_unparsable(name: str, error: Exception) -> EndpointResult:
-    return EndpointResult(name, None, f"A certificate of {name} cannot be parsed: {type(error).__name__}: {error}.")
+    except TlsError as error:
+        return EndpointResult(name, None, str(error))
 
 
 def _verify_file(path: str, bundle: Bundle) -> EndpointResult:

@@ -17,12 +17,13 @@ from typing import Any, Optional
 
 from ..host.service_paths import read
 from .errors import TlsError
-from .store_files import MAX_STORE_BYTES, BundleFile, Run, identify
+from .store_files import BundleFile, Run, identify
 
 _FILE_NAME = "custodes.crt"
+_MAX_HOSTS_BYTES = 32 * 1024
 _REGISTRY = re.compile(r"([A-Za-z0-9_][A-Za-z0-9._-]*|\[[0-9A-Fa-f:]+\])(:[0-9]{1,5})?")
 # Python 3.9 has no TOML parser.
-_CA_SETTING = re.compile(r"""^[ \t]*ca[ \t]*=[ \t]*(\[(?:"[^"]*"|'[^']*'|[^]"'])*\]|.*)""", re.MULTILINE)
+_CA_SETTING = re.compile(r"""^[ \t]*ca[ \t]*=[ \t]*(\[(?:"[^"]*"|'[^']*'|[^]["'])*\]|.*)""", re.MULTILINE)
 _CONFIG_PATH = re.compile(r"""\.registry\]\s+config_path = ["'](.*)["']""")
 
 
@@ -78,7 +79,7 @@ def _find_host_directory(base: str, name: str, has_roots: bool) -> str:
 def _check_hosts_file(directory: str, has_roots: bool) -> Optional[list[str]]:
     """Return the files that `ca` names in the directory's hosts.toml, or None if there is no hosts.toml."""
     path, bundle = os.path.join(directory, "hosts.toml"), os.path.join(directory, _FILE_NAME)
-    content = read(path, MAX_STORE_BYTES)
+    content = read(path, _MAX_HOSTS_BYTES)
     if content is None or not content.data:
         return None
     text = re.sub(r"(?m)(^|\s)#.*", "", content.data.decode(errors="replace"))

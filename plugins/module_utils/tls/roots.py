@@ -16,7 +16,7 @@ import ssl
 import tempfile
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timezone
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Optional
 
 from .errors import TlsError
 
@@ -33,8 +33,8 @@ class Root(NamedTuple):
         name: name of its file and of its keystore alias.
         pem: the certificate in PEM, without other text.
         fingerprint: SHA-256 fingerprint, hexadecimal.
-        subject: subject for messages.
-        not_after: time of expiry.
+        subject: subject for messages; empty if this is not a CA certificate.
+        not_after: time of expiry; None if this is not a CA certificate.
         present: whether the host must trust it.
         expired: whether it has expired. An expired root is not added to more trust stores.
     """
@@ -43,7 +43,7 @@ class Root(NamedTuple):
     pem: bytes
     fingerprint: str
     subject: str
-    not_after: datetime
+    not_after: Optional[datetime]
     present: bool
     expired: bool = False
 
@@ -54,7 +54,7 @@ class Root(NamedTuple):
             "state": "present" if self.present else "absent",
             "subject": self.subject,
             "fingerprint_sha256": self.fingerprint,
-            "not_after": self.not_after.isoformat(),
+            "not_after": self.not_after.isoformat() if self.not_after else "",
         }
 
 
@@ -113,6 +113,9 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
     except (ssl.SSLError, ValueError) as error:
         raise TlsError(f"The certificate of {name} is damaged: {getattr(error, 'reason', None) or error}.") from error
     authorities = context.get_ca_certs()
+    # A host may trust a certificate that is not a root, and it must be possible to remove that certificate.
+    if not authorities and not present:
+        return Root(name, root_pem, fingerprint, "", None, present)
     if not authorities:
         raise TlsError(
             f"The certificate of {name} is not a CA certificate. Provide the root CA that the server certificates "
@@ -120,7 +123,6 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
         )
     details: Mapping[str, Any] = authorities[0]
     subject, issuer = _format_name(details["subject"]), _format_name(details["issuer"])
-    # A host may trust a certificate that is not a root, and it must be possible to remove that certificate.
     if present and subject.casefold().split() != issuer.casefold().split():
         raise TlsError(
             f"{name}, {subject}, is not a root: {issuer} signed it. Provide the self-signed root of that chain."
@@ -153,7 +155,8 @@ def check_signatures(roots: Iterable[Root], run: Callable[[Sequence[str]], tuple
             answer = next((line for line in output.splitlines() if line.startswith("error")), output.strip())
             raise TlsError(
                 f"{root.name}, {root.subject}, does not verify with its own key. openssl verify returned: {answer}. "
-                "Nothing was changed. If this is a cross-certificate, provide the self-signed root instead."
+                "Nothing was changed. Check that this is not a cross-certificate, and that the OpenSSL of this host "
+                "supports its algorithm."
             )
 
 
@@ -199,6 +202,7 @@ def check_endpoint_scan(
             )
             age = abs((now - checked_at).total_seconds())
             anchors = {anchor["fingerprint_sha256"], *result.get("anchors", ())} if anchor else set()
+            intermediates = [names[key] for key in result.get("missing_intermediates", ()) if key in names]
         except (KeyError, TypeError, ValueError) as error:
             raise TlsError(
                 f"The endpoint_scan option is not a tls_endpoint_info result: {type(error).__name__}, {error}. {advice}"
@@ -212,6 +216,11 @@ def check_endpoint_scan(
             raise TlsError(
                 f"The scan does not show which root {name} chains to: {result.get('reason') or 'no reason was given.'} "
                 f"{root_names} stays trusted. Fix this endpoint, or remove it from the scan if no client uses it."
+            )
+        if intermediates:
+            raise TlsError(
+                f"{name} does not send the intermediate {intermediates[0]}, so that intermediate was not removed. Add "
+                "it to the server's certificate file first."
             )
         needed = [] if anchors & remaining else [names[key] for key in names if key in anchors]
         if needed:

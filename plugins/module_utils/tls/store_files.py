@@ -13,7 +13,7 @@ import pwd
 import re
 import ssl
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Any, NamedTuple, Optional
 
 from ..host.files import FileError
@@ -23,7 +23,10 @@ from .errors import TlsError
 from .roots import Root, split_bundle
 
 MAX_STORE_BYTES = 64 * 1024 * 1024
-"""Maximum size of a bundle or keystore in bytes."""
+"""Maximum size of a keystore or of the system's bundle in bytes."""
+
+MAX_PEM_BYTES = 4 * 1024 * 1024
+"""Maximum size of a PEM file that another user may own. The public roots take about 220 kB."""
 
 HEADER = b"# Written by custodes.security_dr.trust_store, which replaces it whole.\n"
 
@@ -139,12 +142,12 @@ def scan_certificates(data: bytes) -> tuple[dict[str, bytes], int]:
     return certificates, damaged
 
 
-def find_files_with(root: Root, paths: Iterable[str]) -> list[str]:
-    """Return the files that contain the root. Skip files that cannot be read."""
+def find_files_with(root: Root, paths: Iterable[str], *, strict: bool = False) -> list[str]:
+    """Return the files that contain the root. Raises FileError if `strict` is set and a file cannot be read."""
     found = []
     for path in paths:
-        with suppress(FileError):
-            content = read(path, MAX_STORE_BYTES)
+        with nullcontext() if strict else suppress(FileError):
+            content = read(path, MAX_PEM_BYTES)
             if content and root.fingerprint in scan_certificates(content.data)[0]:
                 found.append(path)
     return found
@@ -168,7 +171,8 @@ def reject_unlisted(source: str, existing: Iterable[str], listed: set[str]) -> N
     if unknown:
         raise TlsError(
             f"{source} has a certificate that would be removed but is not listed in roots (fingerprint {unknown[0]}). "
-            "Nothing was changed. Add it to the roots option under its own name, with state present or absent."
+            "Nothing was changed. Add it to the roots option under its own name, with state absent, or with "
+            "state present if it is a root."
         )
 
 

@@ -23,6 +23,7 @@ from .roots import Root
 from .service_environment import Service
 from .store_files import (
     HEADER,
+    MAX_PEM_BYTES,
     MAX_STORE_BYTES,
     BundleFile,
     Run,
@@ -218,7 +219,7 @@ class TrustStore:
                 )
         neighbors = [path for file in files for path in file.neighbors]
         for root in (root for root in self._roots if not root.present):
-            others = [path for path in find_files_with(root, neighbors) if identify(path) not in seen]
+            others = [path for path in find_files_with(root, neighbors, strict=True) if identify(path) not in seen]
             if others:
                 raise TlsError(
                     f"Cannot remove {root.name}: {others[0]} also contains it. Nothing was changed. Remove the root "
@@ -341,7 +342,7 @@ class TrustStore:
 
 
 def _read_replaceable(path: str) -> tuple[Optional[Content], dict[str, bytes]]:
-    content = read(path, MAX_STORE_BYTES)
+    content = read(path, MAX_PEM_BYTES)
     return content, parse_replaceable(content.data, path) if content else {}
 
 

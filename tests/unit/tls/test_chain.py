@@ -243,10 +243,39 @@ def make_namesake_cross_certificates() -> list[CertPair]:
     return [make_cert("Root", ROOT, ca=True), sign_with_hash(REBUILT_ROOT, ROOT, "sha256")]
 
 
-def test_damaged_root_does_not_hide_the_other_roots() -> None:
-    bundle = Bundle(b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n" + ROOT.pem, "x.pem")
+@pytest.mark.parametrize(
+    ("other", "problem"),
+    [
+        (b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", "reject the whole file"),
+        (b"-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n", "reject the whole file"),
+        (OTHER_ROOT.pem.strip() + REBUILT_ROOT.pem, "reject the whole file"),
+        (OTHER_ROOT.pem[:200], "reject the whole file"),
+        (OTHER_ROOT.pem.replace(b" CERT", b" TRUSTED CERT"), "ignores each TRUSTED CERTIFICATE"),
+        (b"#" + OTHER_ROOT.pem, ""),
+    ],
+    ids=["damaged", "damaged CRL", "no line break", "truncated", "trust settings", "comment"],
+)
+def test_content_that_clients_cannot_use_does_not_hide_the_other_roots(other: bytes, problem: str) -> None:
+    bundle = Bundle(ROOT.pem + other, "x.pem")
+    assert len(bundle.roots) == 1
     assert verify_chain([VALID_LEAF.certificate, INTERMEDIATE.certificate], bundle).chain_valid
-    assert [problem.partition(" is damaged")[0] for problem in bundle.problems] == ["x.pem: Certificate 1"]
+    assert [problem in text for text in bundle.problems] == [True] * bool(problem)
+
+
+def test_chain_file_without_a_line_break_fails() -> None:
+    with pytest.raises(TlsError, match="a line break is missing"):
+        parse_certificates(VALID_LEAF.pem.strip() + INTERMEDIATE.pem, "x.pem")
+
+
+def test_root_with_an_extension_that_only_openssl_accepts_is_valid() -> None:
+    name, key = ROOT.certificate.subject, ROOT.key
+    extensions = [*ROOT.certificate.extensions]
+    odd = x509.UnrecognizedExtension(x509.ObjectIdentifier("1.3.6.1.5.5.7.1.24"), bytes.fromhex("3003020163"))
+    builder = x509.CertificateBuilder(name, name, key.public_key(), 1, NOW - DAY, NOW + DAY, extensions)
+    root = CertPair(builder.add_extension(odd, critical=False).sign(key, hashes.SHA256()), key)
+    bundle = Bundle(root.pem, "x.pem")
+    assert verify_chain([root.certificate], bundle).chain_valid
+    assert verify_chain([make_cert("x", root).certificate], bundle, "www.example.com").chain_valid
 
 
 def rsa_key(bits: int) -> rsa.RSAPrivateKey:

@@ -105,18 +105,23 @@ def test_files(tmp_path: Path) -> None:
 ALT_NAMES, POLICIES = "2.5.29.17", "2.5.29.32"
 
 
+def make_unreadable(extensions: list[tuple[str, str]]) -> x509.Certificate:
+    """Return a certificate with the given extensions, each an OID and its value in hexadecimal."""
+    values = [x509.UnrecognizedExtension(x509.ObjectIdentifier(oid), bytes.fromhex(der)) for oid, der in extensions]
+    unchecked = [x509.Extension(value.oid, False, value) for value in values]
+    name, key = ROOT.certificate.subject, VALID_LEAF.key.public_key()
+    builder = x509.CertificateBuilder(name, VALID_LEAF.certificate.subject, key, 1, NOW - DAY, NOW + DAY, unchecked)
+    return builder.sign(ROOT.key, hashes.SHA256())
+
+
 @pytest.mark.parametrize(
     "extensions",
     [[(ALT_NAMES, "300787050a00000101")], [(POLICIES, "ffff")], [(ALT_NAMES, "3003820161")] * 2],
     ids=["address of five octets", "invalid policies", "two lists of names"],
 )
 def test_unreadable_certificate_does_not_hide_other_endpoints(extensions: list[tuple[str, str]]) -> None:
-    values = [x509.UnrecognizedExtension(x509.ObjectIdentifier(oid), bytes.fromhex(der)) for oid, der in extensions]
-    unchecked = [x509.Extension(value.oid, False, value) for value in values]
-    name, key = ROOT.certificate.subject, VALID_LEAF.key.public_key()
-    builder = x509.CertificateBuilder(name, VALID_LEAF.certificate.subject, key, 1, NOW - DAY, NOW + DAY, unchecked)
-    chains = {1: [builder.sign(ROOT.key, hashes.SHA256())], 2: CHAIN}
+    chains = {1: [make_unreadable(extensions)], 2: CHAIN}
     endpoints = [Endpoint("www.example.com", port) for port in chains]
     bad, good = verify_endpoints(endpoints, [], BUNDLE, fetch_chain=lambda endpoint, _timeout: chains[endpoint.port])
-    assert "A certificate of www.example.com:1 cannot be parsed" in bad.to_dict(0)["reason"]
+    assert "A certificate cannot be parsed" in bad.to_dict(0)["reason"]
     assert good.to_dict(0)["valid"]

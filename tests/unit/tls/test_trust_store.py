@@ -133,6 +133,9 @@ class TestRoots:
         expired_root = make_cert("ended", ca=True, valid_from=-9 * DAY, valid_until=-DAY)
         assert not parse_roots([make_root("x", expired_root, "absent")], NOW)[0].present
 
+    def test_pinned_server_certificate_can_be_removed(self) -> None:
+        assert parse_roots([make_root("x", make_cert("pinned"), "absent")], NOW)[0].to_dict()["state"] == "absent"
+
     def test_expired_root_is_detected(self) -> None:
         assert [root.expired for root in parse_roots([make_root("x", EXPIRED), make_root("y", OLD)], NOW)] == [
             True,
@@ -184,6 +187,14 @@ class TestEndpointScan:
             # The scan's bundle has the renewed root, but this host does not.
             with pytest.raises(TlsError, match="still chains to old"):
                 check_endpoint_scan(self.roots_to_remove, scan, 3600, NOW, parse_roots([make_root("new", NEW)], NOW))
+
+    def test_intermediate_is_removed_only_if_the_server_sends_it(self) -> None:
+        intermediate = make_cert("Intermediate", NEW, ca=True)
+        bundle, leaf = Bundle(NEW.pem + intermediate.pem, "the bundle"), make_cert("www", intermediate).certificate
+        self.roots_to_remove = parse_roots([make_root("sub", intermediate, "absent")], NOW)
+        self.check(self.make_scan_result(None, **verify_chain([leaf, intermediate.certificate], bundle).to_dict()))
+        with pytest.raises(TlsError, match="does not send the intermediate sub"):
+            self.check(self.make_scan_result(None, **verify_chain([leaf], bundle).to_dict()))
 
     def test_endpoint_scan_is_not_needed_without_a_removal(self) -> None:
         check_endpoint_scan([], [], 3600, NOW)

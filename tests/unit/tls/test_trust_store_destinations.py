@@ -226,3 +226,14 @@ def test_settings_of_containerd_are_respected(module: Runner, tmp_path: Path) ->
     assert "shows config_path = ''" in module.fails()["msg"]
     assert not module(registries=[{**CONTAINERD, "directory": str(base)}]).get("failed")
     assert "invalid name" in module.fails(registries=[{**DOCKER, "name": "../x"}])["msg"]
+
+
+def test_root_is_not_removed_if_a_neighbor_cannot_be_read(module: Runner, tmp_path: Path) -> None:
+    module(registries=[DOCKER])
+    os.mkfifo(tmp_path / "etc/docker/certs.d/registry:5000/ca.crt")
+    assert "ca.crt" in module.fails(roots=WITHOUT_OLD, registries=[DOCKER])["msg"]
+
+
+def test_oversized_files_are_refused_before_they_are_parsed(module: Runner, tmp_path: Path) -> None:
+    bundle = write(tmp_path / "app.pem", b"\n" * (4 * 2**20 + 1))
+    assert str(bundle) in module.fails(bundles=[{"path": str(bundle)}])["msg"]
