@@ -24,8 +24,10 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca import kubernetes_api
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.cert_manager import CertManager, Outcome
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
-from integration.run_ansible import Ansible
+from cryptography.hazmat.primitives.serialization import Encoding
+from integration.run_ansible import Ansible, task
 from lab.playbook import ROOT
+from unit.tls.test_endpoints import ALT_NAMES, make_unreadable
 
 RECORDED = json.loads((Path(__file__).with_name("ca") / "cert_manager.json").read_text())
 API = "/apis/cert-manager.io/v1/namespaces/app"
@@ -227,3 +229,25 @@ def test_module_fails_with_all_problems_and_refuses_a_bundle(ansible: Ansible) -
 def test_scan_before_the_removal_of_the_old_root_verifies_the_certificates() -> None:
     tasks = yaml.safe_load((ROOT / "roles/ca_rotation/tasks/scan_endpoints.yml").read_text())
     assert [task[name]["renew"] for task in tasks for name in task if name.endswith(MODULE)] == [False]
+
+
+def test_secret_that_a_tenant_modified_does_not_block_the_issuer() -> None:
+    renewed = state("renewed")
+    renewed["secret"]["data"]["ca.crt"] = state("old")["secret"]["data"]["ca.crt"]
+    assert ["is not the new root" in result.problem for result in Replay(renewed).ensure(names="api api")] == [True] * 2
+
+
+def test_unreadable_certificate_does_not_hide_the_next_one() -> None:
+    broken = state("old")
+    pem = make_unreadable([(ALT_NAMES, "3003820161")] * 2).public_bytes(Encoding.PEM)
+    broken["secret"]["data"]["tls.crt"] = base64.b64encode(pem).decode()
+    first, second = Replay(broken).ensure(renew=False, names="api other")
+    assert "cannot be parsed" in first.problem
+    assert "does not exist" in second.problem
+
+
+def test_kubeconfig_that_is_not_a_path_is_not_quoted(ansible: Ansible) -> None:
+    options = {"certificates": [{"namespace": "app", "name": "api"}], "root": RECORDED["new_root"]}
+    (result,) = ansible.run([task(MODULE, **options, kubeconfig={"users": [{"client-key-data": "c2VzYW1l"}]})])
+    assert "is not the path of a file" in result["msg"]
+    assert "c2VzYW1l" not in str(result)

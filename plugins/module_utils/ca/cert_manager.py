@@ -128,7 +128,10 @@ class CertManager:
                 "Secret was not changed."
             )
         if problem := self._find_problem(certificate, outcome):
-            self._wrong_issuers[issuer] = f"{outcome.namespace}/{outcome.name}"
+            # Only the request shows the issuer's answer. The owner of the namespace can modify the Secret.
+            issued = _get(self._find_request(certificate, outcome, 0), "status", "certificate")
+            if (chain := _decode(issued, "the CertificateRequest")) and not self._verify(chain).chain_valid:
+                self._wrong_issuers[issuer] = f"{outcome.namespace}/{outcome.name}"
             raise CaError(
                 f"cert-manager renewed the certificate and replaced the Secret. {problem} Configure {issuer} to sign "
                 "with the new root and to return its chain."
@@ -202,9 +205,7 @@ class CertManager:
                 source = f"The certificate in the CertificateRequest {_get(request, 'metadata', 'name')}"
                 verdict = self._verify(_decode(issued, source) or chain)
             if not verdict.chain_valid:
-                # The advice after the first sentence is for servers, such as to distribute the other root.
-                cause = verdict.reason.partition(". ")[0].rstrip(".")
-                return f"{source} (issuer {verdict.issuer}) does not verify with the new root: {cause}."
+                return f"{source} (issuer {verdict.issuer}) does not verify with the new root: {verdict.cause}"
             # Some issuers leave ca.crt empty, and others put an intermediate there.
             source = f"ca.crt of the Secret {name}"
             authorities = _decode(data.get("ca.crt"), source)

@@ -75,13 +75,17 @@ def total_lifetime(pem: str, source: str) -> float:
 
 def subject_key_id(pem: str, source: str) -> str:
     """Return the subject key identifier in hexadecimal, or an empty string if there is none. Raises CaError."""
+    identifier = read_extension(pem, x509.SubjectKeyIdentifier, source)
+    return str(identifier.digest.hex()) if identifier else ""
+
+
+def read_extension(pem: str, kind: type, source: str) -> Any:
+    """Return the value of the extension of this class, or None if there is none. Raises CaError."""
+    certificate = parse_certificate(pem, source)
     try:
-        extension = parse_certificate(pem, source).extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
-    except x509.ExtensionNotFound:
-        return ""
-    except (ValueError, TypeError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType) as error:
+        return next((entry.value for entry in certificate.extensions if isinstance(entry.value, kind)), None)
+    except Exception as error:
         raise CaError(f"{source} returned a certificate with an invalid extension: {error}.") from error
-    return extension.value.digest.hex()
 
 
 def is_signed_by(pem: str, issuer_pem: str) -> bool:

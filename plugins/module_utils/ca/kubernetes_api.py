@@ -125,6 +125,9 @@ def build_path(*segments: str) -> str:
 
 def connect(options: Mapping[str, Any]) -> KubernetesApi:
     """Return the API server for the options in doc_fragments/kubernetes.py. Raises CaError, ImportError."""
+    if (options["kubeconfig"] or "").startswith("{") or "\n" in (options["kubeconfig"] or ""):
+        # An error would quote the content, which may include a private key.
+        raise CaError("The kubeconfig option is not the path of a file. Nothing was changed. Set it to a path.")
     from kubernetes import client, config  # noqa: PLC0415 - takes a second, so validate the options first
 
     settings = client.Configuration()

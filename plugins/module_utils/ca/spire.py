@@ -18,9 +18,9 @@ from typing import Any, Optional
 
 from ..host.untrusted import DataError, load_json
 from .authority import NewRoot
-from .certificates import describe_issuer, describe_missing, parse_certificate, subject_key_id, to_pem
+from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, subject_key_id, to_pem
 from .errors import CaError
-from .spire_clients import Agent, Clients, Renewals, format_id, format_names, is_signed_by, split_address
+from .spire_clients import Agent, Clients, Renewals, format_id, format_names, split_address
 
 Run = Callable[[Sequence[str]], tuple[int, str, str]]
 """Function that runs a command and returns its exit code, standard output and standard error."""
@@ -325,7 +325,7 @@ class Spire:
         if status != 0:
             raise CaError(
                 f"{command_line} exited with {status}: {errors.strip() or output.strip() or 'no output'}. Run the "
-                "module on the SPIRE server's host, as a user with access to its socket."
+                "module on the SPIRE server's host, as a user with access to its socket (the spire_socket option)."
             )
         try:
             return load_json(output, schema)

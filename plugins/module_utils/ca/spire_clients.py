@@ -17,12 +17,11 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
-from .certificates import CRYPTOGRAPHY_IMPORT_ERROR, parse_certificate, to_pem
+from .certificates import CRYPTOGRAPHY_IMPORT_ERROR, is_signed_by, read_extension, to_pem
 from .errors import CaError
 
 if CRYPTOGRAPHY_IMPORT_ERROR is None:
     from cryptography import x509
-    from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 
 POLL_SECONDS = 3
 SYNC_SECONDS = 15
@@ -123,15 +122,6 @@ class Renewals:
         return [text] if names else []
 
 
-def is_signed_by(pem: str, issuer: str) -> bool:
-    """Return whether the key of the certificate `issuer` signed the certificate `pem`. Raises CaError."""
-    try:
-        parse_certificate(pem, "SPIRE").verify_directly_issued_by(parse_certificate(issuer, "SPIRE"))
-    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
-        return False
-    return True
-
-
 def split_address(address: str) -> tuple[str, int]:
     """Return the host and the port of HOST:PORT or [ADDRESS]:PORT. Raises CaError."""
     try:
@@ -161,8 +151,7 @@ def _normalize_peer(peer: str) -> str:
 
 
 def _read_uris(pem: str, source: str) -> list[str]:
-    try:
-        names = parse_certificate(pem, source).extensions.get_extension_for_class(x509.SubjectAlternativeName)
-    except (ValueError, x509.ExtensionNotFound, x509.DuplicateExtension, x509.UnsupportedGeneralNameType) as error:
-        raise CaError(f"its certificate has no valid SPIFFE ID: {error}") from error
-    return names.value.get_values_for_type(x509.UniformResourceIdentifier)
+    names = read_extension(pem, x509.SubjectAlternativeName, source)
+    if names is None:
+        raise CaError("its certificate has no SPIFFE ID")
+    return list(names.get_values_for_type(x509.UniformResourceIdentifier))

@@ -11,7 +11,10 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire import Spire
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire_clients import Clients
+from cryptography.hazmat.primitives.serialization import Encoding
 from unit.ca.spire_replay import RENEWAL_SECONDS, Replay
+from unit.tls.test_endpoints import make_unreadable
 
 SHOW = "localauthority x509 show"
 LONGEST_TTL = 5400
@@ -245,3 +248,10 @@ def test_invalid_root_does_not_hide_the_others(entry: Any) -> None:
     assert bad["error"]
     with pytest.raises(CaError, match="bundle show"):
         server.spire().retire(server.new)
+
+
+def test_workload_with_an_unreadable_certificate_is_named() -> None:
+    unknown_tls_feature = ("1.3.6.1.5.5.7.1.24", "3003020163")
+    pem = make_unreadable([unknown_tls_feature]).public_bytes(Encoding.PEM).decode()
+    (problem,) = Clients(workloads=["api:443"], fetch=lambda _address: pem).ask_workloads([])[1]
+    assert problem.startswith("api:443 (cannot read its SVID")
