@@ -8,6 +8,7 @@
 # host trusts it. The playbook then reissues every certificate and verifies that no client rejects a server.
 # The lost root stays trusted, because the certificates that it issued are still valid. Remove it later with
 # rotate_root_ca.yml. If a run is interrupted, run the same command again to resume. --check changes nothing.
+# ca_rotation_activate_tasks does not run: those tasks were written for the lost CA, and might re-sign a stolen key.
 # The options are in roles/ca_rotation/meta/argument_specs.yml.
 
 - name: Check that --limit includes all required hosts

@@ -210,7 +210,7 @@ def _find_anchors(chain: list[str], bundle: Bundle, options: dict[str, Any]) -> 
         source, settings = f"provisioner {options['provisioner']}", "crt and key in ca.json, and reload step-ca"
     raise CaError(
         f"The {source} issued a certificate from {verdict.issuer} that does not verify with {bundle.source}. "
-        f"Check {settings}. Details: {verdict.reason}"
+        f"Check {settings}. Details: {verdict.cause}"
     )
 
 

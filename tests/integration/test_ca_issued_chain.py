@@ -80,6 +80,8 @@ def test_manual_chain_does_not_hide_the_old_key(mount: Mount) -> None:
     assert new in mount.probe("old")["issuer_fingerprints"]
     refused = mount.probe("new")
     assert f"The role {mount.path}/web issued a certificate from CN=old that does not verify" in refused["msg"]
+    assert "Details: " in refused["msg"]
+    assert "Distribute" not in refused["msg"]
     assert "Cannot read the root" in mount.probe("missing")["msg"]
 
 

@@ -34,6 +34,13 @@ def test_relative_links_resolve(page: Path) -> None:
         assert not anchor or anchor in find_anchors(target.read_text()), link
 
 
+def test_examples_use_no_variable_that_the_implicit_localhost_lacks() -> None:
+    """Plays on the controller read most variables. Only the Vault hosts read those of the vault_server role."""
+    missing = re.compile(r"{{[^}]*\b(inventory_dir|inventory_file|ansible_host|ansible_facts)\b")
+    lines = [line.strip() for page in PAGES for line in page.read_text().splitlines()]
+    assert [line for line in lines if missing.search(line) and not line.startswith("vault_server_")] == []
+
+
 def test_index_lists_every_disaster_runbook() -> None:
     linked_pages = {(INDEX.parent / link).resolve() for link in re.findall(r"\]\(([^)#\s]+\.md)\)", INDEX.read_text())}
     assert DISASTER_RUNBOOKS

@@ -5,8 +5,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
+from functools import partial
 from typing import Any, Protocol
 
 from .errors import CaError
@@ -17,7 +18,7 @@ class Module(Protocol):
 
     params: Mapping[str, Any]
 
-    def run_command(self, args: Any) -> tuple[int, str, str]:
+    def run_command(self, args: Any, *, handle_exceptions: bool) -> tuple[int, str, str]:
         """Run a program on this host."""
 
     def session(self) -> AbstractContextManager[Any]:
@@ -45,7 +46,7 @@ def open_authority(module: Module) -> Iterator[Any]:
         # Only ca_issuer has these options.
         waits = {name: options.get(f"spire_{name}") for name in ("timeout", "workloads", "checked_peers")}
         clients = Clients(**{name: value for name, value in waits.items() if value is not None})
-        yield Spire(module.run_command, options["spire_server"], options["spire_socket"], clients)
+        yield Spire(partial(_run_spire_server, module), options["spire_server"], options["spire_socket"], clients)
     elif not options["validate_certs"]:
         raise CaError(
             "Cannot use step-ca without verifying its certificate. Set the ca_cert option to the root certificate of "
@@ -55,3 +56,13 @@ def open_authority(module: Module) -> Iterator[Any]:
         from .step_ca import StepCa  # noqa: PLC0415
 
         yield StepCa(options["url"] or "", options["ca_cert"], options["timeout"])
+
+
+def _run_spire_server(module: Module, command: Sequence[str]) -> tuple[int, str, str]:
+    try:
+        return module.run_command(command, handle_exceptions=False)
+    except OSError as error:
+        raise CaError(
+            f"Cannot run {command[0]}: {error.strerror}. Run the module on the SPIRE server's host, and set the "
+            "spire_server option to the path of spire-server."
+        ) from error

@@ -162,9 +162,12 @@ class VaultPki:
             root_issuer, created = self._generate_root(root), True
         lifetime = total_lifetime(root_issuer.certificate, self.mount)
         if lifetime < requested_seconds:
+            # The first root of a mount becomes its default issuer.
+            usage = "already" if self.default_issuer_id() == root_issuer.id else "not"
             raise CaError(
                 f"The root {root.name} of {self.mount} is valid for {lifetime / 86400:.0f} days, not for {root.ttl}: "
-                "Vault silently caps the lifetime at the mount's max_lease_ttl. This root is not used for signing. "
+                f"Vault silently caps the lifetime at the mount's max_lease_ttl. "
+                f"This root is {usage} the default issuer. "
                 f"Either raise the maximum (vault secrets tune -max-lease-ttl={root.ttl} {self.mount}) and set the "
                 "name option to a new name, or set the ttl option to a shorter lifetime."
             )
@@ -293,7 +296,16 @@ class VaultPki:
             raise
 
     def _call(self, method: str, path: str, body: Any = None) -> Mapping[str, Any]:
-        response = self._request(method, f"{self.mount}/{path}", json=body)
+        try:
+            response = self._request(method, f"{self.mount}/{path}", json=body)
+        except VaultApiError as error:
+            if error.status == 404 and "no handler for route" in str(error):
+                raise CaError(
+                    f"{method} {self.mount}/{path} failed: Vault has no mount {self.mount}. Check the pki_mount "
+                    "option and the namespace. To rebuild a lost mount, run: "
+                    f"vault secrets enable -path={self.mount} -max-lease-ttl=87600h pki"
+                ) from error
+            raise
         data = response.get("data") if isinstance(response, Mapping) else None
         if data is None and method == "POST":
             return {}

@@ -114,7 +114,7 @@ argument_specs:
         description: >-
           Task file that makes the CA sign with the new root. It runs on the controller. The tasks must be idempotent.
           If the provider is V(vault_pki), they run after Vault has activated the root, so you can use them, for example,
-          to re-sign an intermediate CA in another mount.
+          to replace an intermediate CA in another mount. A recovery does not run them.
         type: str
         default: ""
       ca_rotation_reissue_tasks:

@@ -125,6 +125,20 @@ def test_root_with_a_shorter_lifetime_than_requested_fails(ttl, refused):
         VaultPki(mount).prepare(NewRoot("old", "Root 1", ttl))
 
 
+@pytest.mark.parametrize(("name", "usage"), [("old", "already"), ("new", "not")])
+def test_short_lifetime_error_says_whether_the_root_signs(name, usage):
+    with pytest.raises(CaError, match=f"This root is {usage} the default issuer"):
+        VaultPki(FakePkiMount()).prepare(NewRoot(name, name, "87600h"))
+
+
+def test_missing_mount_fails_even_in_a_dry_run():
+    def request(_method, path, **_options):
+        raise VaultApiError(f'no handler for route "{path}". route entry not found.', 404)
+
+    with pytest.raises(CaError, match=r"Vault has no mount pki.*vault secrets enable"):
+        VaultPki(request).prepare(NewRoot("new", "Root 2", "1h"), dry_run=True)
+
+
 @pytest.mark.parametrize("ttl", ["", "10y", "-1h", "1.5h", "1h30m", "h"])
 def test_invalid_ttl_fails_before_a_change(ttl):
     mount = FakePkiMount()

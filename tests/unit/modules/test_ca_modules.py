@@ -18,7 +18,7 @@ def test_rotates_the_spire_authority(capsys: Capture, monkeypatch: pytest.Monkey
     server, warnings = Replay(), list[str]()
     server.stopped = {0}
     server.agents[0]["x509svid_expires_at"] = "1000"
-    monkeypatch.setattr(SecurityDrModule, "run_command", lambda _module, command: server(command))
+    monkeypatch.setattr(SecurityDrModule, "run_command", lambda _module, command, **_options: server(command))
     monkeypatch.setattr(SecurityDrModule, "warn", lambda _module, text: warnings.append(text))
     monkeypatch.setattr(spire_clients, "Clients", server.clients)
     run, info = Runner(capsys, "ca_issuer", provider="spire"), Runner(capsys, "ca_issuer_info", provider="spire")
@@ -43,7 +43,9 @@ def test_missing_name_fails(capsys: Capture) -> None:
 
 def test_missing_program_fails(capsys: Capture) -> None:
     run = Runner(capsys, "ca_issuer_info", provider="spire", spire_server="/nowhere/spire-server")
-    assert run.fails()["msg"]
+    result = run.fails()
+    assert "Cannot run /nowhere/spire-server: No such file" in result["msg"]
+    assert ("spire_server option" in result["msg"], result["error_type"]) == (True, "CaError")
 
 
 @pytest.mark.parametrize("name", ["ca_issuer_info", "ca_issue_probe"])
