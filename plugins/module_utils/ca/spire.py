@@ -318,7 +318,7 @@ class Spire:
             raise CaError(f"{self._program} {' '.join(args)} returned no {key}. SPIRE 1.12 or newer is required.")
         return items
 
-    def _call(self, *args: str, schema: object = _SCHEMA) -> Any:
+    def _call(self, *args: str, schema: object = None) -> Any:
         command = [self._program, *args, "-output", "json", *self._socket]
         status, output, errors = self._run(command)
         command_line = " ".join(command)
@@ -328,7 +328,7 @@ class Spire:
                 "module on the SPIRE server's host, as a user with access to its socket (the spire_socket option)."
             )
         try:
-            return load_json(output, schema)
+            return load_json(output, schema or _SCHEMA)
         except DataError as error:
             raise CaError(
                 f"{command_line} returned no JSON object in the format of SPIRE 1.12 or newer: {error}."
