@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import read_alert_names
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import chain, roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import config_changes, server_files
@@ -15,7 +16,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault import 
 def test_bundle_without_end_lines() -> None:
     pem = b"-----BEGIN CERTIFICATE-----\n" * 200_000
     assert roots.split_bundle(pem, "bundle") == {}
-    assert chain.parse_certificates(pem, "bundle") == []
+    with pytest.raises(chain.TlsError, match="truncated"):
+        chain.parse_certificates(pem, "bundle")
 
 
 def test_rules_with_blank_lines(tmp_path: Path) -> None:
