@@ -98,6 +98,7 @@ def test_ca_modules_work_end_to_end(lab: Lab, ansible: Ansible) -> None:
     (new,) = [row for row in issuers if row["name"] == "new"]
     assert results[21]["issuer_fingerprints"] == [new["fingerprint_sha256"]]
     assert results[21]["issuer"] == "CN=Root 2"
-    assert [result["error_type"] for result in results[22:24]] == ["VaultApiError", "VaultApiError"]
+    assert [result["error_type"] for result in results[22:24]] == ["VaultApiError", "CaError"]
+    assert "secrets enable" in results[23]["msg"]
     # The maximum TTL of a mount is 32 days by default.
     assert "valid for 32 days, not for 87600h" in results[24]["msg"]
