@@ -138,6 +138,16 @@ class BuiltFromVault(Built):
         return _SERVERS / "vault"
 
 
+def _copy_go_module(go: Path, module: str, target: Path) -> None:
+    """Copy the source of a module, in the version that the go.mod beside `target` requires. Raises LabError."""
+    command = [str(go), "mod", "download", "-json", module]
+    result = subprocess.run(command, cwd=target.parent, capture_output=True, text=True, check=False)
+    if result.returncode != 0:
+        raise LabError(f"Cannot download {module}: {result.stdout}{result.stderr}")
+    # Go's module cache is read-only.
+    subprocess.run(["cp", "-rT", "--no-preserve=mode", json.loads(result.stdout)["Dir"], str(target)], check=True)
+
+
 class BuiltFromSpire(Built):
     """A program of SPIRE without its plugins for clouds and containers, whose SDKs are most of the build."""
 
@@ -147,12 +157,7 @@ class BuiltFromSpire(Built):
 
     def prepare(self, go: Path, directory: Path) -> Path:
         shutil.copytree(self.module, directory, dirs_exist_ok=True)
-        command = [str(go), "mod", "download", "-json", "github.com/spiffe/spire"]
-        result = subprocess.run(command, cwd=directory, capture_output=True, text=True, check=False)
-        if result.returncode != 0:
-            raise LabError(f"Cannot download SPIRE: {result.stdout}{result.stderr}")
-        source = json.loads(result.stdout)["Dir"]
-        subprocess.run(["cp", "-rT", "--no-preserve=mode", source, str(directory / "spire")], check=True)
+        _copy_go_module(go, "github.com/spiffe/spire", directory / "spire")
         plugins = r"(aws|azure|gc[ps]|k8s|docker|certmanager|ejbca|vault|tpm)\w*"
         for file in directory.glob("spire/pkg/*/catalog/*.go"):
             lines = rf'(?m)^\s*(".*/plugin/\w+/{plugins}"|{plugins}\.BuiltIn\(\),)$'
@@ -176,13 +181,7 @@ class BuiltWithPatchedSdk(Built):
 
     def prepare(self, go: Path, directory: Path) -> Path:
         shutil.copytree(self.module, directory, dirs_exist_ok=True)
-        command = [str(go), "mod", "download", "-json", "github.com/hashicorp/vault/sdk"]
-        result = subprocess.run(command, cwd=directory, capture_output=True, text=True, check=False)
-        if result.returncode != 0:
-            raise LabError(f"Cannot download Vault's SDK: {result.stdout}{result.stderr}")
-        source = json.loads(result.stdout)["Dir"]
-        # Go's module cache is read-only.
-        subprocess.run(["cp", "-rT", "--no-preserve=mode", source, str(directory / "sdk")], check=True)
+        _copy_go_module(go, "github.com/hashicorp/vault/sdk", directory / "sdk")
         for name, old, new in (
             ("sdk/framework/backend.go", "if p.ExistenceCheck == nil {", "if false {"),
             ("go.mod", "=> github.com/hashicorp/vault/sdk v0.9.2", "=> ./sdk"),
