@@ -30,6 +30,10 @@ else:
 _MAX_BYTES = 16 * 1024 * 1024
 _MAX_PAGES = 500
 _TIMEOUT = 30.0
+_ADVICE = {
+    401: " Check api_key, or the credentials in the kubeconfig.",
+    403: " Grant the permissions in docs/guides/cert-manager.md.",
+}
 _SETTINGS = {
     "host": "host",
     "ca_cert": "ssl_ca_cert",
@@ -70,11 +74,12 @@ class KubernetesApi:
             if status == 200:
                 return load_json(data, schema)
         except (urllib3.exceptions.HTTPError, HTTPException, OSError, DataError) as error:
-            raise KubernetesError(f"{failure}: {getattr(error, 'reason', None) or error}.") from None
+            cause = getattr(error, "reason", None) or error
+            raise KubernetesError(f"{failure}: {cause}. Check the connection options and the API server.") from None
         message = None
         with suppress(DataError):
             message = load_json(data, {"message": str}).get("message")
-        advice = " Grant the permissions in docs/guides/cert-manager.md." if status == 403 else ""
+        advice = _ADVICE.get(status, "")
         raise KubernetesError(f"{failure}: HTTP {status}, {(message or 'no message')[:500]}.{advice}", status)
 
     def find(self, path: str, schema: Any) -> Any:
