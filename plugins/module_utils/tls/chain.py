@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import re
 import ssl
-import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
@@ -27,6 +26,7 @@ from .client_checks import (
     matches_host,
 )
 from .errors import TlsError
+from .roots import temporary_pem
 
 try:
     from cryptography import x509
@@ -94,7 +94,7 @@ class ChainVerdict:
 
     @property
     def cause(self) -> str:
-        """The reason without its advice, which is for servers. For a CA, it may recommend a root that must go."""
+        """The reason without its advice, which may recommend distributing a root that is being retired."""
         return re.split(r"(?<=\.) (?:Add|Distribute|Reissue|Renew) (?:a|it|its|that|the)\b", self.reason)[0]
 
     def to_dict(self) -> dict[str, Any]:
@@ -132,12 +132,10 @@ class Bundle:
 def _find_file_problems(pem: bytes) -> Iterator[str]:
     if match := _OTHER_LABEL.search(pem):
         yield f"The module ignores each {match[1].decode()}, as Go clients do. Convert it with openssl x509."
-    # Not through host/: the file is created exclusively with a random name. Only OpenSSL's file loader reads CRLs, too.
-    with tempfile.NamedTemporaryFile() as file:
-        file.write(pem)
-        file.flush()
+    # Only OpenSSL's file loader also reads the CRLs in a bundle.
+    with temporary_pem(pem) as path:
         try:
-            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(file.name)
+            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(path)
         except ssl.SSLError:
             yield "OpenSSL clients reject the whole file. Check it for damaged entries and for missing line breaks."
 

@@ -14,7 +14,8 @@ import hashlib
 import re
 import ssl
 import tempfile
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from datetime import datetime, timezone
 from typing import Any, NamedTuple, Optional
 
@@ -136,6 +137,22 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
     return Root(name, root_pem, fingerprint, subject, not_after, present, not_after <= now)
 
 
+@contextmanager
+def temporary_pem(pem: bytes) -> Iterator[str]:
+    """Yield the path of a private copy for OpenSSL, which needs a file. Raises TlsError if it cannot be written."""
+    try:
+        # Not through host/: the file is created exclusively, with a random name and mode 0600.
+        with tempfile.NamedTemporaryFile(suffix=".pem") as file:
+            file.write(pem)
+            file.flush()
+            yield file.name
+    except OSError as error:
+        raise TlsError(
+            f"Cannot write a temporary copy of the certificates: {error.strerror}. Nothing was changed. Check the free "
+            "space of the temporary directory, or set TMPDIR."
+        ) from error
+
+
 def check_signatures(roots: Iterable[Root], run: Callable[[Sequence[str]], tuple[int, str]]) -> None:
     """Check that each root that must be present is signed by its own key. Raises TlsError.
 
@@ -143,12 +160,9 @@ def check_signatures(roots: Iterable[Root], run: Callable[[Sequence[str]], tuple
     runs openssl. It returns the exit code (127 if the program does not exist) and the output.
     """
     for root in (root for root in roots if root.present):
-        # Not through host/: the file is created exclusively with a random name, and contains only a public certificate.
-        with tempfile.NamedTemporaryFile(suffix=".pem") as file:
-            file.write(root.pem)
-            file.flush()
-            options = ["-check_ss_sig", "-no_check_time", "-ignore_critical", "-trusted", file.name]
-            code, output = run(["openssl", "verify", *options, file.name])
+        with temporary_pem(root.pem) as path:
+            options = ["-check_ss_sig", "-no_check_time", "-ignore_critical", "-trusted", path]
+            code, output = run(["openssl", "verify", *options, path])
         if code == 127:
             raise TlsError(f"Cannot verify the signature of {root.name}: openssl is not on PATH. Install it.")
         if code != 0:

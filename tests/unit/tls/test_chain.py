@@ -345,3 +345,9 @@ def test_bundle_without_certificates_fails() -> None:
 def test_damaged_certificate_fails() -> None:
     with pytest.raises(TlsError, match=r"Certificate 2 of x\.pem is damaged"):
         parse_certificates(ROOT.pem + b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", "x.pem")
+
+
+def test_unwritable_temporary_directory_is_named_as_the_cause(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "missing"))
+    with pytest.raises(TlsError, match="Cannot write a temporary copy"):
+        Bundle(ROOT.pem, "x.pem")
