@@ -109,6 +109,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "molecule-alerts": lambda: _molecule("molecule-alerts"),
     "molecule-vault": lambda: _molecule("molecule-vault"),
     "pki": lambda: [[*PYTEST, "--verbose", "--capture=no", "tests/pki"]],
+    "kubernetes": lambda: [[*PYTEST, "--verbose", "tests/k8s"]],
     "bench": lambda: [[PYTHON, "-m", "benchmarks"]],
 }
 
@@ -126,6 +127,7 @@ SERVERS = {
     "drills": "openbao",
     "molecule-vault": "vault",
     "pki": "openbao",
+    "kubernetes": "openbao",
     "bench": "vault",
 }
 """Server that each layer uses, see `lab.binaries.server`."""
@@ -158,7 +160,7 @@ LANES: list[list[str]] = [
 LOW_PRIORITY = {"lint", "sanity"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
 NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 10 "$@"', "sh"]
-PYTEST_LAYERS = {"unit", "unit-all", "integration", "integration-vault", "drills", "pki"}
+PYTEST_LAYERS = {"unit", "unit-all", "integration", "integration-vault", "drills", "pki", "kubernetes"}
 
 
 @dataclass

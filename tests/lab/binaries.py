@@ -461,6 +461,9 @@ def _is_usable(program: Program, path: Path) -> bool:
         info = _try_identify(path)
         # Other versions are not tested.
         return info is not None and info.tested and PROGRAMS.get(info.product.lower()) == program
+    if program.name == "kubectl":
+        # It must match the version of the API server.
+        return False
     if program is GO:
         return _go_version(path) >= OLDEST_GO
     return program is not LOKI or "loki, version" in _output(path, "--version")

@@ -15,21 +15,21 @@ from .cache import cache_directory, locked
 from .processes import LabError
 
 
-def debian_program(package: str, program: str) -> Path:
-    """Return the path of a program on PATH, or unpack it from this package into the cache.
+def debian_program(package: str, program: str, location: str = "usr/bin") -> Path:
+    """Return the path of a program in this package, which is unpacked into the cache. In usr/bin, PATH comes first.
 
     Raises LabError with the installation command if both fail.
     """
-    on_path = shutil.which(program)
+    on_path = shutil.which(program) if location == "usr/bin" else None
     if on_path:
         return Path(on_path)
     directory = cache_directory() / f"debian-{package}"
-    path = directory / "usr" / "bin" / program
+    path = directory / location / program
     with locked("apt"):
         if not path.exists():
             _unpack(package, directory)
     if not path.exists():
-        raise LabError(f"The Debian package {package} does not contain usr/bin/{program}.")
+        raise LabError(f"The Debian package {package} does not contain {location}/{program}.")
     return path
 
 

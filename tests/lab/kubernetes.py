@@ -1,11 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A real Kubernetes API server with etcd and RBAC. There are no nodes and no controllers, so no garbage collector."""
+"""A real Kubernetes API server with etcd and RBAC, optionally with controllers, a scheduler and one node."""
 
 from __future__ import annotations
 
 import json
+import os
 import secrets
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
@@ -16,14 +17,21 @@ import requests
 
 from .binaries import Downloaded, Packaged, binary
 from .debian import debian_program
-from .pki import Authority, write_private
+from .kubernetes_node import NAME, SERVICES, Node, run
+from .pki import LOOPBACK, Authority, write_private
 from .processes import LabError, Server, free_port, wait_for
 
-API_SERVER = Downloaded(
-    "kube-apiserver",
-    "kube-apiserver",
-    conda="kubernetes-server=1.34.3=h6950dcc_0",
-    sha256="05062aeefc3ba1cd7cf8cbd5c8a69f03655f3b034c35a61f3e2fddc20993e5bb",
+API_SERVER, CONTROLLER_MANAGER, SCHEDULER, KUBECTL = (
+    Downloaded(name, name, f"kubernetes-{package}=1.34.3=h6950dcc_0", sha256)
+    for name, package, sha256 in (
+        ("kube-apiserver", "server", "05062aeefc3ba1cd7cf8cbd5c8a69f03655f3b034c35a61f3e2fddc20993e5bb"),
+        ("kube-controller-manager", "server", "ad5d27036dbfc02ba7b512ff7e3b924e38702a2366ca0dc2628de195ef8d77d9"),
+        ("kube-scheduler", "server", "2a1ceda5d5bb23ff2c63c7a0fbd955bb5d4efa7446a0bf7170fbd07db63d86fa"),
+        ("kubectl", "client", "2b517868691cbf8eb1d628969c6233f8d82ea30397e9ccac92d5cf680e8ea83a"),
+    )
+)
+COLLECTION = Packaged(
+    "kubernetes.core", "kubernetes.core", "ansible", "ansible_collections/kubernetes/core/MANIFEST.json", "50 MB"
 )
 CLIENT = Packaged("kubernetes-python", "the Kubernetes client", "kubernetes-python", "kubernetes/__init__.py", "3 MB")
 _RBAC = "rbac.authorization.k8s.io"
@@ -35,18 +43,25 @@ def client_directory() -> Path:
 
 
 class Kubernetes:
-    """Context manager for one cluster on loopback. Its methods send requests as an administrator."""
+    """Context manager for one cluster. Its methods send requests as an administrator.
 
-    def __init__(self, directory: Path) -> None:
+    Without a node, the API server listens on loopback, and there are no controllers, so no garbage collector.
+    """
+
+    def __init__(self, directory: Path, *, with_node: bool = False) -> None:
         self.directory = directory
         authority = Authority(directory, "custodes lab Kubernetes")
         self.ca_file = authority.ca_file
-        certificate, key = authority.issue("server")
+        self._node = Node(directory, authority) if with_node else None
+        address = self._node.host_address if self._node else "127.0.0.1"
+        service = ("kubernetes.default.svc", SERVICES.replace("0/24", "1"))
+        certificate, key = authority.issue("server", [*LOOPBACK, address, *service])
         port, self._token = free_port(), secrets.token_urlsafe()
-        self.url = f"https://127.0.0.1:{port}"
+        self.url = f"https://{address}:{port}"
         self._session = requests.Session()
         self._session.trust_env, self._session.verify = False, str(self.ca_file)
         write_private(directory / "tokens.csv", f"{self._token},admin,admin,system:masters\n".encode())
+        self.kubeconfig = self.write_kubeconfig("admin")
         etcd_url, peer_url = (f"https://127.0.0.1:{free_port()}" for _ in range(2))
         tls = [f"cert-file={certificate}", f"key-file={key}", f"trusted-ca-file={self.ca_file}", "client-cert-auth"]
         etcd = [
@@ -60,8 +75,10 @@ class Kubernetes:
             str(binary(API_SERVER)),
             *(f"--etcd-servers={etcd_url}", f"--etcd-cafile={self.ca_file}"),
             *(f"--etcd-certfile={certificate}", f"--etcd-keyfile={key}"),
-            *("--bind-address=127.0.0.1", f"--secure-port={port}", "--service-cluster-ip-range=10.0.0.0/24"),
-            *("--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none"),
+            *(f"--bind-address={address}", f"--secure-port={port}", f"--service-cluster-ip-range={SERVICES}"),
+            *(f"--advertise-address={address}", f"--endpoint-reconciler-type={'lease' if with_node else 'none'}"),
+            *(f"--kubelet-client-certificate={certificate}", f"--kubelet-client-key={key}"),
+            *(f"--kubelet-certificate-authority={self.ca_file}", "--kubelet-preferred-address-types=InternalIP"),
             # The watch cache needs a newer etcd than Debian 12 has.
             "--watch-cache=false",
             *(f"--tls-cert-file={certificate}", f"--tls-private-key-file={key}"),
@@ -70,19 +87,82 @@ class Kubernetes:
         ]
         self._etcd = Server("etcd", etcd, directory, ready=lambda: True)
         self.server = Server("kube-apiserver", api_server, directory, ready=self._is_ready)
+        shared = [f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
+        manager = [f"--root-ca-file={self.ca_file}", f"--service-account-private-key-file={key}"]
+        # By default, a new volume is bound to a waiting claim only every 15 s.
+        manager += ["--pvclaimbinder-sync-period=2s"]
+        self._controllers = [
+            Server(program.name, [str(binary(program)), *shared, *options], directory, ready=lambda: True)
+            for program, options in ((CONTROLLER_MANAGER, manager), (SCHEDULER, []))
+            if with_node
+        ]
 
     def __enter__(self) -> Kubernetes:
         with ExitStack() as on_failure:
             on_failure.push(self)
+            if self._node:
+                self._node.connect()
             self._etcd.start()
             self.server.start(300)
+            for controller in self._controllers:
+                controller.start()
+            if self._node:
+                self._node.join()
+                self._node.server.wait_ready()
+                wait_for("the node is ready", self._accepts_pods, 300)
             on_failure.pop_all()
         return self
 
     def __exit__(self, *_error: object) -> None:
-        self.server.kill()
-        self._etcd.kill()
+        for server in (*self._controllers, self.server, self._etcd):
+            server.kill()
+        if self._node:
+            self._node.stop()
         self._session.close()
+
+    @property
+    def node(self) -> Node:
+        """The node. Raises LabError if there is none."""
+        if self._node is None:
+            raise LabError("This cluster has no node. Set with_node.")
+        return self._node
+
+    @property
+    def environment(self) -> dict[str, str]:
+        """Variables that give a playbook kubectl, kubernetes.core and the administrator's kubeconfig."""
+        collections = self.directory / "collections"
+        if not collections.exists():
+            # Ansible would scan all collections of the package.
+            (collections / "ansible_collections").mkdir(parents=True)
+            (collections / "ansible_collections" / "kubernetes").symlink_to(binary(COLLECTION).parents[1])
+        ours = Path(__file__).parents[2] / ".venv" / "collections"
+        return {
+            "PATH": f"{binary(KUBECTL).parent}:{os.environ['PATH']}",
+            "KUBECONFIG": str(self.kubeconfig),
+            "ANSIBLE_COLLECTIONS_PATH": f"{ours}:{collections}",
+            "PYTHONPATH": f"{os.environ.get('PYTHONPATH', '')}:{client_directory()}",
+        }
+
+    def kubectl(self, *arguments: str, stdin: str | None = None) -> str:
+        """Run kubectl, and return its output. Raises LabError."""
+        options = [f"--kubeconfig={self.kubeconfig}", f"--cache-dir={self.directory}/kubectl"]
+        return run(str(binary(KUBECTL)), *options, *arguments, stdin=stdin)
+
+    def create_namespace(self, name: str) -> None:
+        """Create a namespace, and wait until it accepts pods. This needs a node."""
+        self.create("/api/v1/namespaces", name)
+        account = f"/api/v1/namespaces/{name}/serviceaccounts/default"
+        wait_for("the default service account", lambda: self.send("GET", account).ok)
+
+    def create_volumes(self, count: int) -> None:
+        """Create empty local volumes for claims that have no storage class. A volume is never used twice."""
+        terms = [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [NAME]}]}]
+        for _number in range(count):
+            path = self.directory / f"volume-{secrets.token_hex(4)}"
+            path.mkdir()
+            spec = {"capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "local": {"path": str(path)}}
+            affinity = {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}
+            self.create("/api/v1/persistentvolumes", path.name, spec={**spec, **affinity})
 
     def send(self, method: str, path: str, body: object = None) -> requests.Response:
         """Send a request. PATCH is a JSON merge patch."""
@@ -133,6 +213,10 @@ class Kubernetes:
         file = self.directory / f"{name}.kubeconfig"
         write_private(file, json.dumps(config).encode())
         return file
+
+    def _accepts_pods(self) -> bool:
+        response = self.send("GET", f"/api/v1/nodes/{NAME}")
+        return response.ok and not response.json()["spec"].get("taints")
 
     def _is_ready(self) -> bool:
         with suppress(requests.RequestException):

@@ -1,0 +1,37 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests on a real Kubernetes cluster, which take too long for `make test`. Run them with `make kubernetes`."""
+
+from __future__ import annotations
+
+import secrets
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from integration.conftest import ansible, lab
+from lab.kubernetes import Kubernetes
+
+__all__ = ["ansible", "lab"]
+
+
+@pytest.fixture(scope="session")
+def kubernetes() -> Iterator[Kubernetes]:
+    """A cluster with one node."""
+    # pytest's directories are too long for the path of containerd's socket.
+    with (
+        tempfile.TemporaryDirectory(prefix="custodes-k8s-") as directory,
+        Kubernetes(Path(directory), with_node=True) as cluster,
+    ):
+        yield cluster
+
+
+@pytest.fixture
+def namespace(kubernetes: Kubernetes) -> Iterator[str]:
+    """A new namespace. Its pods are deleted after the test, because they use CPU time."""
+    name = f"test-{secrets.token_hex(3)}"
+    kubernetes.create_namespace(name)
+    yield name
+    kubernetes.request("DELETE", f"/api/v1/namespaces/{name}")
