@@ -12,6 +12,10 @@ action_groups:
     - vault_generate_root
     - vault_health_info
     - vault_operator_init
+    - vault_pods_info
+    - vault_pods_lock
+    - vault_pods_peers_json
+    - vault_pods_restart
     - vault_quorum_preflight
     - vault_raft_restore
     - vault_raft_snapshot
@@ -33,6 +37,10 @@ plugin_routing:
     vault_generate_root:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_operator_init:
+      action_plugin: custodes.security_dr.vault_cluster_info
+    vault_pods_info:
+      action_plugin: custodes.security_dr.vault_cluster_info
+    vault_pods_lock:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_quorum_preflight:
       action_plugin: custodes.security_dr.vault_cluster_info

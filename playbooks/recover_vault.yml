@@ -10,7 +10,8 @@
 # that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
 # controller. If the nodes are in the inventory, the playbook also connects to them. It then locks the nodes, so that
 # no other controller can start a recovery. It also reads the free disk space, checks whether the source cluster still runs, and
-# restarts Vault if the restore requires it.
+# restarts Vault if the restore requires it. For Vault in Kubernetes, set vault_recovery_kubernetes instead: see
+# docs/guides/vault-on-kubernetes.md.
 #
 # If the playbook fails or is killed, run it again to resume where it stopped.
 # --check shows the plan and changes nothing. The options are in roles/vault_recovery/meta/argument_specs.yml.
@@ -32,6 +33,12 @@
   connection: local
   gather_facts: false
   tasks:
+    - name: Find the pods if Vault runs in Kubernetes
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: find_pods
+        rolespec_validate: false
+
     - name: Lock the recovery directory and open the journal
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_recovery
@@ -59,10 +66,7 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     ansible_pipelining: true
   module_defaults:
-    group/custodes.security_dr.vault:
-      ca_cert: "{{ __vault_recovery_ca_cert | default(omit, true) }}"
-      # Vault accepts these operations only in the root namespace. The empty value overrides VAULT_NAMESPACE.
-      namespace: ""
+    group/custodes.security_dr.vault: "{{ __vault_recovery_connection }}"
   tasks:
     - name: Fail if another controller is recovering this cluster
       ansible.builtin.import_role:

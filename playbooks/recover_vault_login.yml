@@ -9,7 +9,8 @@
 # vault_login_policies  Policies for a new token that expires after one hour. Alternative to vault_login_role.
 # vault_login_cancel  Set to true to cancel a root token generation that is already in progress.
 # vault_login_file  New variables file with the credential. Default: login.json.
-# vault_recovery_ca_cert, vault_recovery_key_shares  Same as for recover_vault.
+# vault_recovery_ca_cert, vault_recovery_key_shares, vault_recovery_kubernetes, vault_recovery_tls_server_name,
+#   vault_recovery_resolve  Same as for recover_vault.
 #
 # If vault_recovery_key_shares is not set, the playbook prompts for the key shares.
 
@@ -38,6 +39,14 @@
         msg: "Cannot create a login: set vault_login_url, and either vault_login_role or vault_login_policies. Nothing was changed."
       when: vault_login_url is undefined or (vault_login_role is defined) == (vault_login_policies is defined)
 
+    - name: Find the pods if Vault runs in Kubernetes
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: find_pods
+        rolespec_validate: false
+      vars:
+        __vault_recovery_changes_pods: false
+
     - name: Prompt for the key shares
       ansible.builtin.pause:
         prompt: Enter the key shares that were valid when the snapshot was taken, on one line, separated by spaces
@@ -50,6 +59,9 @@
       custodes.security_dr.vault_recovery_login:
         url: "{{ vault_login_url }}"
         ca_cert: "{{ vault_recovery_ca_cert | default('') | custodes.security_dr.controller_path | default(omit, true) }}"
+        tls_server_name: "{{ __vault_recovery_connection.tls_server_name }}"
+        resolve: "{{ __vault_recovery_connection.resolve }}"
+        kubernetes: "{{ __vault_recovery_connection.kubernetes }}"
         namespace: ""
         key_shares: "{{ vault_recovery_key_shares | default(__vault_login_prompt.user_input | default('') | split, true) }}"
         role: "{{ vault_login_role | default(omit) }}"

@@ -9,7 +9,8 @@
 # survivors authoritative and discards writes that were not replicated to them. The lost nodes must never start again
 # with their old data. If the playbook is interrupted, run it again to resume. The options are in
 # roles/vault_quorum/meta/argument_specs.yml. The options for the key shares, the login and the canaries are the same as
-# for recover-vault.yml.
+# for recover-vault.yml. For Vault in Kubernetes, set vault_recovery_kubernetes instead of the inventory, and name the lost
+# pods: see docs/guides/vault-on-kubernetes.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -24,7 +25,7 @@
         __check_limit_all_hosts_in: [vault]
 
 - name: Step 1 - Read the Raft data of every node
-  hosts: vault
+  hosts: "{{ groups['vault'] | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   ignore_unreachable: true
@@ -33,6 +34,7 @@
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_quorum
         tasks_from: read_raft_data
+      when: hostvars['localhost'].vault_recovery_kubernetes | default({}) | length == 0
 
 - name: Step 2 - Check that the quorum is lost and plan the recovery
   hosts: localhost
@@ -46,8 +48,17 @@
       ca_cert: >-
         {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
+      tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
+      resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
+      kubernetes: "{{ __vault_recovery_pods.kubernetes | default(omit) }}"
       namespace: ""
   tasks:
+    - name: Find the pods if Vault runs in Kubernetes
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: find_pods
+        rolespec_validate: false
+
     - name: Run the preflight checks
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_quorum
@@ -124,6 +135,12 @@
   vars: *controller
   module_defaults: *connection
   tasks:
+    - name: Create a cluster of the surviving pods if Vault runs in Kubernetes
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_quorum
+        tasks_from: write_pod_peers
+      when: __vault_quorum_in_pods and __vault_quorum_plan.action == 'recover'
+
     - name: Unseal the survivors if the seal is Shamir, and wait for a leader
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_quorum

@@ -5,6 +5,7 @@
 #
 # vault_snapshot_nodes  API addresses of the nodes. Default: vault_api_addr of the hosts in the inventory group `vault`.
 # vault_snapshot_ca_cert  PEM file with the CA certificates of the nodes. Default: VAULT_CACERT.
+# vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve  Same as for recover_vault.
 # vault_snapshot_auth  Authentication options for the Vault modules, such as auth_method, role_id and secret_id. Default:
 #   VAULT_TOKEN or ~/.vault-token. The token needs only `read` on sys/storage/raft/snapshot.
 # vault_snapshot_dest  Output file or existing directory on the controller.
@@ -29,14 +30,25 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_snapshot_hosts: "{{ groups['vault'] | default([]) | map('extract', hostvars) }}"
-    __vault_snapshot_nodes: "{{ vault_snapshot_nodes | default(__vault_snapshot_hosts | map(attribute='vault_api_addr') | list) }}"
+    __vault_snapshot_nodes: "{{ vault_snapshot_nodes | default(__vault_recovery_pod_urls or __vault_snapshot_hosts | map(attribute='vault_api_addr') | list) }}"
     __vault_snapshot_connection:
       ca_cert: >-
         {{ vault_snapshot_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
+      tls_server_name: "{{ __vault_recovery_connection.tls_server_name }}"
+      resolve: "{{ __vault_recovery_connection.resolve }}"
+      kubernetes: "{{ __vault_recovery_connection.kubernetes }}"
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({})) }}"
   tasks:
+    - name: Find the pods if Vault runs in Kubernetes
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: find_pods
+        rolespec_validate: false
+      vars:
+        __vault_recovery_changes_pods: false
+
     - name: Read the state of every node
       custodes.security_dr.vault_cluster_info:
         nodes: "{{ __vault_snapshot_nodes }}"

@@ -58,4 +58,36 @@ options:
       - Dictionary that maps URL schemes to proxy URLs.
       - If not set, the proxy environment variables are used. V({}) disables proxies.
     type: dict
+  tls_server_name:
+    description:
+      - Name that the certificate of every node must have, instead of the host in the node's address. Set it if the
+        leader advertises an address that is not in its certificate, such as the IP address of a pod.
+      - If not set, the module tries E(BAO_TLS_SERVER_NAME), then E(VAULT_TLS_SERVER_NAME).
+    type: str
+  resolve:
+    description:
+      - Dictionary that maps the C(HOST:PORT) of a node's address to the C(HOST:PORT) to connect to, like
+        C(curl --connect-to). The certificate must still have the name of the node. These connections use no proxy.
+    type: dict
+  kubernetes:
+    description:
+      - StatefulSet that runs the nodes. If set, the module connects with C(kubectl port-forward). The host name of a
+        node must start with the name of its pod, as in C(https://vault-0.vault-internal:8200).
+      - The certificate must then be valid for C(127.0.0.1), as for the client in the pod, or for O(tls_server_name).
+    type: dict
+    suboptions:
+      namespace:
+        description: Kubernetes namespace.
+        type: str
+        required: true
+      statefulset:
+        description: Name of the StatefulSet.
+        type: str
+        default: vault
+      kubeconfig:
+        description: Path of the kubeconfig. If not set, C(kubectl) uses its default.
+        type: path
+      context:
+        description: Context in the kubeconfig. If not set, C(kubectl) uses the current context.
+        type: str
 """

@@ -21,10 +21,22 @@ from .vault.products import variable_names
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on
 # those imports, so `vault.client` is imported lazily.
 if TYPE_CHECKING:
-    from .vault.client import Connection, VaultClient
+    from .vault.client import VaultClient
+    from .vault.connection import Connection
 
 AUTH_METHODS = ("token", "approle", "kubernetes", "jwt", "userpass", "ldap", "cert", "aws_iam")
 """Values of auth_method: `token`, and the methods of vault/auth.py."""
+
+PODS_SPEC: dict[str, Any] = {
+    "type": "dict",
+    "options": {
+        "namespace": {"type": "str", "required": True},
+        "statefulset": {"type": "str", "default": "vault"},
+        "kubeconfig": {"type": "path"},
+        "context": {"type": "str"},
+    },
+}
+"""The option `kubernetes`, documented in doc_fragments/connection.py."""
 
 CONNECTION_SPEC: dict[str, dict[str, Any]] = {
     "url": {"type": "str", "fallback": (env_fallback, variable_names("ADDR"))},
@@ -35,6 +47,9 @@ CONNECTION_SPEC: dict[str, dict[str, Any]] = {
     "connect_timeout": {"type": "float", "default": 5.0},
     "retries": {"type": "int", "default": 2},
     "proxies": {"type": "dict", "no_log": True},
+    "tls_server_name": {"type": "str", "fallback": (env_fallback, variable_names("TLS_SERVER_NAME"))},
+    "resolve": {"type": "dict"},
+    "kubernetes": PODS_SPEC,
 }
 """Options of every module that connects to Vault, documented in doc_fragments/connection.py."""
 
@@ -149,7 +164,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
 
     def connection(self, url: str | None = None) -> Connection:
         """Return the connection settings. If `url` is given, it overrides the url option. Raises VaultConfigError."""
-        from .vault.client import Connection  # noqa: PLC0415
+        from .vault.connection import Connection  # noqa: PLC0415
 
         return Connection.from_options(self.params, url)
 

@@ -27,6 +27,13 @@ def escape_message(value: object) -> str:
     return "\n".join("\t".join(map(escape_line, line.split("\t"))) for line in lines)
 
 
+def shorten_output(output: str, max_length: int = 1000) -> str:
+    """Return the output of a program as one line. A long output loses its middle: the reason comes first or last."""
+    text = " ".join(output.split())
+    head = max_length // 3
+    return text if len(text) <= max_length else f"{text[:head]} ... {text[head - max_length :]}"
+
+
 def escape_result(value: Any, keep: str | None = None) -> Any:
     """Return a copy of a module's result without characters that control a terminal, so that roles can show any field.
 

@@ -190,7 +190,7 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     assert refused.rc == 2, refused.output
     assert "In vault_quorum_lost: nothing" in refused.flat_output
     first, second = sorted(loss.names(first_lost, second_lost))
-    assert f"Unresponsive nodes: {first}, {second}." in refused.flat_output
+    assert f"Unresponsive or empty nodes: {first}, {second}." in refused.flat_output
     loss.assert_untouched(pid)
     check_run = loss.playbook(tmp_path, first_lost, second_lost, env=FORKED_MODULES).run("--check")
     assert check_run.rc == 0, check_run.output

@@ -19,7 +19,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 from urllib.parse import urlsplit
 
 from ..host.directories import Directory, copy_owner_and_mode, open_directory
@@ -52,19 +52,24 @@ def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
     Raises:
         FileError: The file cannot be read.
     """
-    latest: tuple[int, list[dict[str, Any]]] = (0, [])
     try:
         with open_directory(database.parent) as directory, directory.read(database.name) as file:
-            if os.fstat(file.fileno()).st_size == 0:
-                return latest
-            with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
-                for match in _CONFIG_KEY.finditer(content):
-                    # 64 KiB is enough for hundreds of peers.
-                    configuration = _parse_configuration(content[match.end() : match.end() + 65536])
-                    if configuration is not None and configuration[0] > latest[0]:
-                        latest = configuration
+            return find_peers(file)
     except OSError as error:
         raise FileError(f"Cannot read {database}: {explain(error)}. Check the path, and run this as root.") from error
+
+
+def find_peers(database: IO[bytes]) -> tuple[int, list[dict[str, Any]]]:
+    """Return the result of `read_peers` for an open file. Raises OSError."""
+    latest: tuple[int, list[dict[str, Any]]] = (0, [])
+    if os.fstat(database.fileno()).st_size == 0:
+        return latest
+    with mmap.mmap(database.fileno(), 0, access=mmap.ACCESS_READ) as content:
+        for match in _CONFIG_KEY.finditer(content):
+            # 64 KiB is enough for hundreds of peers.
+            configuration = _parse_configuration(content[match.end() : match.end() + 65536])
+            if configuration is not None and configuration[0] > latest[0]:
+                latest = configuration
     return latest
 
 

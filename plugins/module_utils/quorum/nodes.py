@@ -39,6 +39,12 @@ class Node:
         return bool(self.health.get("reachable"))
 
     @property
+    def is_alive(self) -> bool:
+        """True if Vault's API responds, unless Vault has already restarted with an empty data directory."""
+        is_empty = self.health.get("initialized") is False and self.data.get("peers") == [] and self.data.get("in_use")
+        return self.api_reachable and not is_empty
+
+    @property
     def is_active(self) -> bool:
         """True if the node reports that it is the active node."""
         return self.health.get("http_status") == 200

@@ -73,7 +73,7 @@ def plan(
     if problem := check_single_cluster(nodes):
         return Plan(problems=[problem])
     if earlier_plan is not None and not survivors_served and not may_have_peers_json(nodes, earlier_plan):
-        responding = {node.name for node in nodes if node.api_reachable}
+        responding = {node.name for node in nodes if node.is_alive}
         if responding.issuperset(earlier_plan["survivors"]):
             earlier_plan = None
         elif active or responding.intersection(earlier_plan["lost"]):
@@ -90,6 +90,8 @@ def plan(
     if not result.problems:
         result.problems = check_lost_nodes_are_down(result.lost, nodes, joined=result.action == REJOIN)
         result.problems += _check_lost_directories(lost_nodes)
+    if not result.problems and result.action == RECOVER:
+        result.problems = _check_lost_volumes(lost_nodes, len(nodes))
     if result.problems:
         return result
     result.seal_type = _choose_seal_type([by_name[name] for name in result.survivors], earlier_plan)
@@ -118,6 +120,17 @@ def _check_lost_directories(lost_nodes: Sequence[Node]) -> list[str]:
         for node in lost_nodes
         if node.connected and node.data.get("problem")
     ]
+
+
+def _check_lost_volumes(lost_nodes: Sequence[Node], count: int) -> list[str]:
+    """Return a problem if Kubernetes could restart enough lost pods with their old data to form a second cluster."""
+    names = [node.name for node in lost_nodes if node.data.get("has_volume") and not node.api_reachable]
+    problem = (
+        f"The lost pods {', '.join(names)} still have their volumes. Kubernetes starts these pods again as soon as it "
+        "can, and they would form a second cluster. Nothing was changed. If the pods can start again, wait for them. "
+        "Otherwise replace their volumes as described in docs/guides/vault-on-kubernetes.md, and run this again."
+    )
+    return [problem] if len(names) * 2 > count else []
 
 
 def _build_follow_ups(lost_nodes: Sequence[Node], without_host: Sequence[str]) -> list[str]:
@@ -158,7 +171,7 @@ def _continue_plan(
         )
         return result
     result.action = REJOIN if active else RECOVER
-    responding_again = [node.name for node in nodes if node.name in result.lost and node.api_reachable]
+    responding_again = [node.name for node in nodes if node.name in result.lost and node.is_alive]
     if result.action == RECOVER and survivors_served:
         result.problems.append(
             "There is no leader. The survivors served requests during the earlier run, so other nodes may have joined "
@@ -182,14 +195,20 @@ def _continue_plan(
 
 
 def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
-    survivors = [node for node in nodes if node.api_reachable]
-    unresponsive = [node.name for node in nodes if not node.api_reachable]
+    survivors = [node for node in nodes if node.is_alive]
+    unresponsive = [node.name for node in nodes if not node.is_alive]
     newest_survivor = max(survivors, key=lambda node: int(node.data.get("index") or 0), default=None)
     peers = list(newest_survivor.data.get("peers") or []) if newest_survivor else []
     ids = {node.name: find_node_id(node, peers) for node in nodes}
     without_host = _find_ids_without_host(ids, peers)
     result = Plan(RECOVER, survivors=[node.name for node in survivors], lost=unresponsive + without_host)
     problems = result.problems
+    if not survivors and any(node.api_reachable for node in nodes):
+        problems.append(
+            "Every node that responds is empty. Nothing was changed. If the other nodes have lost their data too, run "
+            "recover-vault.yml."
+        )
+        return result
     if not survivors:
         problems.append(
             "No node is responding to this controller. Either no node survived, or the network is down. Nothing was "
@@ -284,9 +303,10 @@ def _describe_lost_mismatch(
         else ""
     )
     return (
-        f"vault_quorum_lost must name exactly the lost nodes. Unresponsive nodes: {', '.join(unresponsive) or 'none'}. "
-        f"In vault_quorum_lost: {declared}.{missing_host_hint} Nothing was changed. The recovery discards all writes "
-        "that the survivors have not received. If the nodes are permanently lost, list them in vault_quorum_lost."
+        f"vault_quorum_lost must name exactly the lost nodes. Unresponsive or empty nodes: "
+        f"{', '.join(unresponsive) or 'none'}. In vault_quorum_lost: {declared}.{missing_host_hint} Nothing was changed. "
+        "The recovery discards all writes that the survivors have not received. If the nodes are permanently lost, "
+        "list them in vault_quorum_lost."
     )
 
 

@@ -213,7 +213,7 @@ def plan(inputs: PlanInputs) -> Plan:
         if standby_reads:
             steps.append(
                 "restart OpenBao on every node after the restore, because its standbys keep serving reads from the old "
-                "mounts (restart the nodes yourself if their hosts are not in the inventory)"
+                "mounts (restart the nodes yourself if they are neither inventory hosts nor pods)"
             )
         if snapshot_seal == "shamir":
             steps.append("unseal every node with the key shares")

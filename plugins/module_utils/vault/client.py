@@ -14,17 +14,16 @@ hvac provides Vault's API. This transport adds safeguards for use during an inci
 
 from __future__ import annotations
 
-import os
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import partial
-from typing import Any, Optional, Union
-from urllib.parse import urlsplit
+from typing import Any, Optional
 
 from ..host.deadline import convert_parser_errors, finish_in_time, require_progress
 from ..host.untrusted import DataError, ignore_redirects, limit_response
+from .connection import Connection
 from .encoding import CHUNK, decode_chunks
 from .errors import (
     VaultAuthError,
@@ -38,6 +37,7 @@ from .failures import describe_proxy, from_exception, from_response, is_transien
 from .products import ROOT_NAMESPACE_PATH
 from .rate_limit import send_with_backoff
 from .responses import check_leader_address, get_size_limit, invalid_response_error, parse_body
+from .route import Route
 
 try:
     import requests
@@ -54,89 +54,13 @@ UPLOAD_STALL_TIMEOUT = 60.0
 """Timeout in seconds for a stalled upload. urllib3 applies the connection timeout while it sends a body."""
 
 
-@dataclass(frozen=True)
-class Connection:
-    """Connection options of one Vault node.
-
-    Attributes:
-        url: scheme, host and port, such as ``https://vault-1:8200``.
-        ca_cert: PEM file or directory with CA certificates to verify the server. None uses the system trust store.
-        validate_certs: False only if the operator has explicitly disabled certificate validation.
-        namespace: Vault Enterprise or OpenBao namespace.
-        timeout: read timeout in seconds.
-        connect_timeout: connection timeout in seconds.
-        retries: number of retries of a request that is safe to repeat.
-        proxies: proxies in the format of `requests`. None uses the proxy environment variables.
-        client_cert: certificate and key file for the cert auth method.
-    """
-
-    url: str
-    ca_cert: Optional[str] = None
-    validate_certs: bool = True
-    namespace: Optional[str] = None
-    timeout: float = 30.0
-    connect_timeout: float = 5.0
-    retries: int = 2
-    proxies: Optional[Mapping[str, str]] = field(default=None, repr=False)
-    client_cert: Optional[tuple[str, str]] = None
-
-    def __post_init__(self) -> None:
-        try:
-            parts = urlsplit(self.url)
-            port_is_valid = parts.port is None or parts.port > 0
-        except ValueError:
-            port_is_valid = False
-        if not port_is_valid or parts.scheme not in ("http", "https") or not parts.hostname:
-            # Omit the text before an @ and after a ? from the message, because it may be a password or a token.
-            shown = self.url.rpartition("@")[2].partition("?")[0]
-            raise VaultConfigError(
-                f"'{shown}' is not the address of a Vault server. Set the url option (or "
-                "VAULT_ADDR) to https://HOST:PORT."
-            )
-        if parts.username or parts.password or parts.query or parts.fragment:
-            raise VaultConfigError(
-                "The url option must be https://HOST:PORT without a user name, password or query string. Pass "
-                "credentials in the auth method's options."
-            )
-        if self.ca_cert and not os.path.exists(self.ca_cert):
-            raise VaultConfigError(
-                f"The CA bundle {self.ca_cert} does not exist on this host. Set ca_cert (or VAULT_CACERT) to the PEM "
-                "file of the CA that issued Vault's certificate."
-            )
-        for path in self.client_cert or ():
-            if "PRIVATE KEY-----" in str(path):
-                raise VaultConfigError("Cannot read the client certificate. Set the path of the key, not its content.")
-            if not os.access(path, os.R_OK):
-                raise VaultConfigError(
-                    f"Cannot read the client certificate file {path}. Check its path, owner and mode."
-                )
-
-    @classmethod
-    def from_options(cls, options: Mapping[str, Any], url: Optional[str] = None) -> Connection:
-        """Build a connection from module options. `url` overrides the option of the same name.
-
-        Options that are missing or None have their defaults. Raises VaultConfigError.
-        """
-        names = ("ca_cert", "validate_certs", "namespace", "timeout", "connect_timeout", "retries", "proxies")
-        overrides = {name: options[name] for name in names if options.get(name) is not None}
-        public, private = options.get("cert_auth_public_key"), options.get("cert_auth_private_key")
-        pair = (public, private) if public and private else None
-        return cls(url=url or options.get("url") or "", client_cert=pair, **overrides)
-
-    @property
-    def verify(self) -> Union[bool, str]:
-        """Value for the option ``verify`` of `requests`."""
-        if not self.validate_certs:
-            return False
-        return self.ca_cert or os.environ.get("REQUESTS_CA_BUNDLE") or True
-
-
 class _Transport(JSONAdapter):  # type: ignore[misc]
     """hvac's adapter with custom rules for retries, redirects and errors.
 
     Attributes:
         proxy: description of the proxy, for messages. Empty if no proxy is used.
         endpoint: the address of the server and the proxy, for messages.
+        route: the way to the server.
     """
 
     def __init__(self, connection: Connection, sleep: Callable[[float], None], session: Any = None) -> None:
@@ -147,9 +71,10 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         ignore_redirects(session)
         session.verify = connection.verify
         session.cert = connection.client_cert
-        session.proxies = dict(
-            connection.proxies if connection.proxies is not None else requests.utils.get_environ_proxies(connection.url)
-        )
+        self.route = Route(connection)
+        self.route.configure(session)
+        proxies = connection.proxies if self.route.is_direct else {}
+        session.proxies = dict(proxies if proxies is not None else requests.utils.get_environ_proxies(connection.url))
         super().__init__(
             base_uri=connection.url,
             token=None,
@@ -196,7 +121,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
                 error, never_sent = from_exception(caught, method, self.endpoint, url, timeout, bool(self.proxy))
                 repeatable = isinstance(error, VaultUnreachableError) and is_transient(caught)
                 if retries_left <= 0 or not repeatable or not (never_sent or method in SAFE_METHODS):
-                    raise error from caught
+                    raise self.route.explain(error) from caught
             else:
                 if response.status_code < 300 or not raise_exception:
                     return response
@@ -305,7 +230,7 @@ class VaultClient:
             return None
 
     def leader_address(self) -> str:
-        """Return the API address of the active node, as the cluster advertises it.
+        """Return the API address of the active node, as the cluster advertises it or as this client can reach it.
 
         Raises VaultUnreachableError if there is no leader, VaultConfigError if its address is not safe to use.
         """
@@ -317,6 +242,18 @@ class VaultClient:
             raise VaultUnreachableError(
                 f"{self.connection.url} reports no leader: an election is in progress, or the cluster has lost its "
                 "quorum. If this persists, check how many nodes are running, and read their logs."
+            )
+        # In Kubernetes, the advertised address is the IP address of a pod, which is only valid inside the cluster.
+        for url in self._transport.route.list_nodes():
+            with suppress(VaultUnreachableError):
+                other = VaultClient(replace(self.connection, url=url, retries=0)).request("GET", "sys/leader")
+                if other.get("is_self") and other.get("leader_address") == leader.get("leader_address"):
+                    # The token must not leave TLS.
+                    return check_leader_address(self.connection.url, url)
+        if self.connection.kubernetes:
+            raise VaultUnreachableError(
+                f"{self.connection.url} reports the leader {address}, but no pod of the StatefulSet confirms that it "
+                "is the leader. An election may be in progress. If this persists, read the logs of the pods."
             )
         return check_leader_address(self.connection.url, address)
 

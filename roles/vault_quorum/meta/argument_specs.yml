@@ -28,7 +28,8 @@ argument_specs:
       vault_quorum_data_path:
         description: >-
           Vault's data directory on the host. Defaults to C(vault_recovery_data_path). If that is not set, the default
-          is V(/opt/vault/data), or V(/opt/openbao/data) if C(vault_product) is V(openbao).
+          is V(/opt/vault/data), or V(/opt/openbao/data) if C(vault_product) is V(openbao). In Kubernetes, the default is
+          the mount point of the data volume.
         type: str
       vault_quorum_stop_command:
         description: >-
@@ -61,6 +62,10 @@ argument_specs:
     options: *options
   write_peers:
     short_description: Write peers.json on a survivor
+    description: A step of C(playbooks/recover_vault_quorum.yml).
+    options: *options
+  write_pod_peers:
+    short_description: Create a cluster of the surviving pods
     description: A step of C(playbooks/recover_vault_quorum.yml).
     options: *options
   wait_for_leader:

@@ -1,4 +1,11 @@
 ---
+- name: Read the Raft data of every pod
+  custodes.security_dr.vault_pods_info:
+    raft_data: true
+    data_path: "{{ vault_quorum_data_path | default(omit, true) }}"
+  register: __vault_quorum_pods
+  when: __vault_quorum_in_pods
+
 - name: Take the lock and read the journal of an earlier run
   custodes.security_dr.vault_recovery_record:
     state: started
@@ -29,7 +36,7 @@
       {{ __vault_quorum_plan.follow_ups
       + ['Rejoin these lost nodes: ' ~ (__vault_quorum_plan.to_rejoin | join(', ') or 'none, because their hosts are unreachable')] }}
     __vault_quorum_recover_steps: >-
-      {{ ['Move the data aside on these lost nodes: ' ~ (__vault_quorum_plan.to_reset | join(', ') or 'none, because their hosts are unreachable'),
+      {{ ['Move the data aside on these lost nodes: ' ~ (__vault_quorum_plan.to_reset | join(', ') or 'none, because they are empty or unreachable'),
       'Create a cluster of these survivors: ' ~ (__vault_quorum_plan.survivors | join(', '))] + __vault_quorum_rejoin_steps }}
 
 # This is the last play that can prompt the operator. If the seal type is Shamir, the key shares unseal the nodes. If
@@ -78,6 +85,7 @@
   loop_control:
     label: "{{ item.1 }}: {{ item.0.group }}"
   changed_when: false
+  when: not __vault_quorum_in_pods
   vars:
     __vault_quorum_groups:
       - group: survivors

@@ -1,7 +1,13 @@
 ---
-# API addresses of the nodes. By default, vault_api_addr of every host in the inventory group `vault`.
+# API addresses of the nodes. By default, the pods in vault_recovery_kubernetes, or vault_api_addr of every host in the inventory group `vault`.
 vault_recovery_nodes: >-
-  {{ groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | list }}
+  {{ __vault_recovery_pod_urls or groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | list }}
+# StatefulSet that runs the nodes, such as {namespace: vault, statefulset: vault}. The playbook then reaches the nodes with kubectl.
+vault_recovery_kubernetes: {}
+# Name that the certificate of every node must have, if it does not have the host name of the node.
+vault_recovery_tls_server_name: ""
+# HOST:PORT to connect to, by the HOST:PORT of a node.
+vault_recovery_resolve: {}
 vault_recovery_ca_cert: "{{ lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')) }}"
 vault_recovery_namespace: ""
 

@@ -16,6 +16,20 @@ argument_specs:
           C(vault).
         type: list
         elements: str
+      vault_recovery_kubernetes:
+        description:
+          - StatefulSet that runs the nodes, with C(namespace), C(statefulset) (by default V(vault)), C(kubeconfig) and C(context).
+          - If set, the playbook reaches the nodes with C(kubectl), and O(vault_recovery_nodes) defaults to all pods.
+        type: dict
+        default: {}
+      vault_recovery_tls_server_name:
+        description: Name that the certificate of every node must have, if it does not have the host name of the node.
+        type: str
+        default: ""
+      vault_recovery_resolve:
+        description: Dictionary that maps the C(HOST:PORT) of a node to the C(HOST:PORT) to connect to.
+        type: dict
+        default: {}
       vault_recovery_ca_cert:
         description: Path to a PEM file on the controller. It contains the CA certificates used to verify the nodes.
         type: str
@@ -205,6 +219,10 @@ argument_specs:
           controller if the nodes are not in the inventory.
         type: str
         default: ""
+  find_pods:
+    short_description: Find the pods if Vault runs in Kubernetes
+    description: A step of C(playbooks/recover-vault.yml).
+    options: *options
   check_risks:
     short_description: Check that the nodes meet the requirements of the snapshot
     description: A step of the rehearsal in C(playbooks/dr_drill.yml).

@@ -1,4 +1,12 @@
 ---
+- name: Lock the pods for this recovery and read their free space
+  custodes.security_dr.vault_pods_lock:
+    holder: "{{ __vault_recovery_holder }}"
+    force_unlock: "{{ vault_recovery_force_unlock }}"
+  register: __vault_recovery_pod_lock
+  changed_when: __vault_recovery_pod_lock is changed and not ansible_check_mode
+  when: __vault_recovery_statefulset | length > 0
+
 - name: Lock the cluster so that no other controller can start a recovery
   block:
     - name: Check the locks on the nodes, and lock the snapshot store

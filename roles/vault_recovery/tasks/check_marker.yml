@@ -6,9 +6,7 @@
     nodes: "{{ __vault_recovery_nodes }}"
   # These defaults replace the login and the namespace of vault_recovery_auth.
   module_defaults:
-    group/custodes.security_dr.vault:
-      ca_cert: "{{ __vault_recovery_ca_cert | default(omit, true) }}"
-      namespace: ""
+    group/custodes.security_dr.vault: "{{ __vault_recovery_connection }}"
   register: __vault_recovery_marker
   # Only the plan of a restore has this key. A quorum recovery keeps the data.
   when: __vault_recovery_plan.init_file is defined

@@ -20,11 +20,17 @@
   # ignore_errors is needed as well, because a missing sudo password fails the task despite failed_when.
   ignore_errors: true
 
+- name: Check the audit log files in every pod
+  custodes.security_dr.vault_pods_info:
+    snapshot: "{{ __vault_recovery_chosen_snapshot }}"
+  register: __vault_recovery_pod_checks
+  when: __vault_recovery_statefulset | length > 0
+
 - name: Compare the snapshot with the nodes, the key shares and the clocks
   custodes.security_dr.vault_recovery_risk_info:
     nodes: "{{ __vault_recovery_nodes }}"
     snapshot: "{{ __vault_recovery_chosen_snapshot }}"
-    node_checks: "{{ __vault_recovery_node_checks.results | default([]) }}"
+    node_checks: "{{ __vault_recovery_pod_checks.node_checks | default(__vault_recovery_node_checks.results) | default([]) }}"
     key_shares: "{{ __vault_recovery_key_shares }}"
     accept: "{{ __vault_recovery_accepted_risks }}"
     restored: "{{ __vault_recovery_plan.action == 'verify' }}"

@@ -20,8 +20,9 @@
 
 - name: Search the logs from the controller if the nodes are not in the inventory
   custodes.security_dr.vault_server_log_info:
-    command: "{{ vault_recovery_log_command | default(omit, true) }}"
-  loop: "{{ [] if __vault_recovery_node_hosts else ['the nodes'] }}"
+    command: "{{ vault_recovery_log_command | default(__vault_recovery_pod_commands[item], true) }}"
+  loop: "{{ [] if __vault_recovery_node_hosts else ['the nodes'] if vault_recovery_log_command else __vault_recovery_pod_commands | list }}"
+  vars:
+    __vault_recovery_pod_commands: "{{ __vault_recovery_pods.log_commands | default({}) }}"
   register: __vault_recovery_controller_logs
   failed_when: false
-  when: vault_recovery_log_command | length > 0

@@ -27,12 +27,12 @@
       {{ __vault_recovery_key_check.msg | default(__vault_recovery_restored.nodes_problem) }}
   when:
     - __vault_recovery_missed_keys
-    - __vault_recovery_node_hosts | length < __vault_recovery_nodes | length
+    - not __vault_recovery_can_restart
 
 - name: Restart Vault on every node if the restore requires it
   when:
     - __vault_recovery_restart_reason | length > 0
-    - __vault_recovery_node_hosts | length == __vault_recovery_nodes | length
+    - __vault_recovery_can_restart
   # Use SSH instead of the play's local connection. If a node sets ansible_connection, that variable takes precedence.
   connection: ssh
   become: true
@@ -51,6 +51,17 @@
       loop: "{{ __vault_recovery_node_hosts }}"
       changed_when: true
 
+    - name: Restart the pods one at a time
+      custodes.security_dr.vault_pods_restart:
+        nodes: "{{ __vault_recovery_nodes }}"
+        wait_for: "{{ 'reachable' if __vault_recovery_plan.seal_type == 'shamir' else 'unsealed' }}"
+      connection: local
+      become: false
+      # These defaults replace the login of vault_recovery_auth.
+      module_defaults:
+        group/custodes.security_dr.vault: "{{ __vault_recovery_connection }}"
+      when: __vault_recovery_statefulset | length > 0
+
     - name: Record the restart
       custodes.security_dr.vault_recovery_record:
         state: step
@@ -67,4 +78,4 @@
       restart nodes that are not in the inventory. Stop Vault on all nodes, then start it on all nodes. Do not delete their data.
   when:
     - __vault_recovery_plan.action == 'replace' and __vault_recovery_plan.standby_reads
-    - __vault_recovery_node_hosts | length < __vault_recovery_nodes | length
+    - not __vault_recovery_can_restart

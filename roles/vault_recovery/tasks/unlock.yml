@@ -10,7 +10,7 @@
       # Use SSH instead of the play's local connection. If a node sets ansible_connection, that variable takes precedence.
       connection: ssh
       become: true
-      loop: "{{ __vault_recovery_locks | selectattr('locked', 'defined') | selectattr('locked') | list + __vault_recovery_earlier_locks }}"
+      loop: "{{ __vault_recovery_host_locks | selectattr('locked', 'defined') | selectattr('locked') | list + __vault_recovery_earlier_locks }}"
       loop_control:
         label: "{{ item.item }}"
       vars:
@@ -18,6 +18,12 @@
       changed_when: true
       ignore_unreachable: true
       failed_when: false
+
+    - name: Remove this recovery's lock from the pods
+      custodes.security_dr.vault_pods_lock:
+        holder: "{{ __vault_recovery_holder }}"
+        state: absent
+      when: __vault_recovery_statefulset | length > 0 and not ansible_check_mode
 
     - name: Remove this recovery's lock from the snapshot store
       custodes.security_dr.vault_recovery_record:

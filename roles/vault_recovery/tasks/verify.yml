@@ -21,10 +21,8 @@
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_recovery_options | combine(__vault_recovery_login) }}"
   vars:
-    __vault_recovery_options:
-      ca_cert: "{{ __vault_recovery_ca_cert | default(omit, true) }}"
-      # vault_recovery_auth can specify another namespace for the login.
-      namespace: "{{ vault_recovery_namespace if vault_recovery_auth else '' }}"
+    # vault_recovery_auth can specify another namespace for the login.
+    __vault_recovery_options: "{{ __vault_recovery_connection | combine({'namespace': vault_recovery_namespace if vault_recovery_auth else ''}) }}"
     __vault_recovery_login: >-
       {{ vault_recovery_auth | default({'token': __vault_recovery_root.token | default(omit)}, true) }}
     # On a node that missed the restored keys, every read fails (OpenBao), or every login fails with a specific error

@@ -4,7 +4,18 @@ __vault_recovery_nodes: "{{ vault_recovery_nodes | map('regex_replace', '/+$', '
 __vault_recovery_auth_options:
   [auth_method, mount_point, token, token_path, token_file, role_id, secret_id, username, password, jwt, cert_auth_public_key,
    cert_auth_private_key, aws_profile, aws_access_key, aws_secret_key, aws_security_token, aws_iam_server_id, region, namespace]
-__vault_recovery_hosts: "{{ groups['vault'] | default([]) }}"
+__vault_recovery_hosts: "{{ groups['vault'] | default([]) if not __vault_recovery_pod_urls else [] }}"
+# Only the task file find_pods.yml turns vault_recovery_kubernetes into these variables. A drill does not run it, so a drill never touches the pods.
+__vault_recovery_statefulset: "{{ hostvars['localhost'].__vault_recovery_pods.kubernetes | default({}) }}"
+__vault_recovery_pod_urls: "{{ hostvars['localhost'].__vault_recovery_pods.pods | default([]) | map(attribute='url') | list }}"
+__vault_recovery_connection:
+  ca_cert: "{{ __vault_recovery_ca_cert | default(omit, true) }}"
+  tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) if not __vault_recovery_is_drill else omit }}"
+  resolve: "{{ vault_recovery_resolve | default(omit, true) if not __vault_recovery_is_drill else omit }}"
+  kubernetes: "{{ __vault_recovery_statefulset | default(omit, true) }}"
+  # Vault accepts most operations of a recovery only in the root namespace. The empty value overrides VAULT_NAMESPACE.
+  namespace: ""
+__vault_recovery_can_restart: "{{ __vault_recovery_statefulset | length > 0 or __vault_recovery_node_hosts | length == __vault_recovery_nodes | length }}"
 # The API address of each host in the group `vault`, as vault_recovery_nodes spells it, or an empty string if the host has no address.
 __vault_recovery_addresses: >-
   {{ __vault_recovery_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | map('regex_replace', '/+$', '')
@@ -66,7 +77,7 @@ __vault_recovery_product: >-
 __vault_recovery_temporary_id: >-
   {{ __vault_recovery_temporary_cluster.nodes | selectattr('http_status', 'eq', 200) | map(attribute='cluster_id') | first | default('', true) }}
 # Nodes of the cluster that are not part of this recovery and join later.
-__vault_recovery_excluded_nodes: "{{ __vault_recovery_addresses | select | difference(__vault_recovery_nodes) }}"
+__vault_recovery_excluded_nodes: "{{ (__vault_recovery_pod_urls or __vault_recovery_addresses) | select | difference(__vault_recovery_nodes) }}"
 # Whether a node failed to load the encryption keys of the restored snapshot.
 __vault_recovery_missed_keys: >-
   {{ __vault_recovery_restored.missed_restore | default(false) or __vault_recovery_key_check.error_type | default('') == 'VaultMissedRestoreError' }}
@@ -99,8 +110,9 @@ __vault_recovery_holder: "{{ hostvars['localhost'].__vault_recovery_run.holder }
 __vault_recovery_keeps_lock: "{{ (__vault_recovery_record | default({})).keeps_lock | default(false) }}"
 # The hosts to lock. In a play on the nodes, each host locks itself, so all are locked in parallel.
 __vault_recovery_lock_hosts: "{{ [inventory_hostname] | intersect(__vault_recovery_node_hosts) }}"
+__vault_recovery_locks: "{{ __vault_recovery_pod_lock.locks | default(__vault_recovery_host_locks) }}"
 # Lock results of all hosts, from any play.
-__vault_recovery_locks: >-
+__vault_recovery_host_locks: >-
   {{ (groups['vault'] | default([]) + ['localhost']) | unique | map('extract', hostvars)
   | map(attribute='__vault_recovery_lock.results', default=[]) | flatten }}
 # A run that resumes a recovery may leave out nodes that an earlier run has locked.

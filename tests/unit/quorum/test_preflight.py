@@ -36,6 +36,7 @@ DATA = {
 STATES: dict[str, dict[str, Any]] = {
     "dead": {"reachable": False},
     "standby": {"http_status": 429, "state": "standby", "sealed": False},
+    "empty": {"http_status": 501, "state": "not initialized", "sealed": True, "initialized": False},
     "sealed": {"http_status": 503, "state": "sealed", "sealed": True},
     "active": {"http_status": 200, "state": "active", "leader_address": "https://10.0.0.1:8200"},
     "serving": {"http_status": 429, "state": "standby", "leader_address": "https://10.0.0.1:8200"},
@@ -77,6 +78,25 @@ def test_one_of_three_survives(state: str) -> None:
     assert decision.seal_type == "shamir"
 
 
+def test_a_node_that_has_restarted_without_data_is_lost_and_is_not_reset() -> None:
+    empty = [node(number, "empty", peers=[], index=0, has_volume=True) for number in (1, 2, 3)]
+    for earlier_plan in (None, EARLIER_PLAN):
+        decision = plan([node(1, "standby"), *empty[1:]], LOST, earlier_plan)
+        assert (decision.action, decision.problems, decision.peers) == (RECOVER, [], PEERS[:1])
+        assert (decision.to_reset, decision.to_rejoin) == ([], ["vault-2", "vault-3"])
+    assert "Every node that responds is empty" in plan(empty, LOST, None).problems[0]
+
+
+@pytest.mark.parametrize(("volumes", "refused"), [((True, True), True), ((True, False), False)])
+def test_refuses_if_enough_lost_pods_could_return_with_their_data(volumes: tuple[bool, bool], refused: bool) -> None:
+    lost = [
+        replace(node(number, "dead", connected=False), data={"has_volume": has_volume})
+        for number, has_volume in enumerate(volumes, 2)
+    ]
+    problems = plan([node(1, "standby"), *lost], LOST, None).problems
+    assert ["vault-2, vault-3 still have their volumes" in problem for problem in problems] == [True] * refused
+
+
 def test_auto_unseal_of_unknown_type_is_not_mistaken_for_shamir() -> None:
     nodes = cluster("standby", "dead", "dead")
     nodes[0] = replace(nodes[0], health={**nodes[0].health, "seal": {"type": None, "recovery_seal": True}})
@@ -96,7 +116,7 @@ def test_an_unreachable_lost_host_causes_a_warning() -> None:
         (cluster("dead", "dead", "dead"), LOST, "Either no node survived, or the network"),
         (cluster("standby", "dead", "dead"), [], "In vault_quorum_lost: nothing"),
         (cluster("standby", "dead", "dead"), ["vault-2"], "In vault_quorum_lost: vault-2"),
-        (cluster("standby", "dead", "dead"), [*LOST, "vault-1"], "Unresponsive nodes: vault-2, vault-3"),
+        (cluster("standby", "dead", "dead"), [*LOST, "vault-1"], "Unresponsive or empty nodes: vault-2, vault-3"),
         (
             cluster("standby", "sealed", "dead"),
             ["vault-3"],

@@ -13,7 +13,8 @@ from typing import Any, Union
 from urllib.parse import urlsplit
 
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from urllib3 import HTTPResponse
 from urllib3.exceptions import MaxRetryError, NewConnectionError, ReadTimeoutError
 

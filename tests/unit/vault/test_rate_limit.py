@@ -10,7 +10,8 @@ from contextlib import suppress
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import make_client
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultError, VaultRateLimitError
 from botocore.awsrequest import AWSResponse
 from unit.vault.fake import URL, FakeVault, errors

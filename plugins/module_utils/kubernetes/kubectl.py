@@ -1,0 +1,155 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run kubectl, which supports every way to log in to a cluster, and connect to a pod through the API server."""
+
+from __future__ import annotations
+
+import os
+import re
+import select
+import shutil
+import subprocess
+import time
+from collections import deque
+from dataclasses import dataclass
+from typing import IO, Any, ClassVar, Optional
+
+from ..command_output import hide_in_output
+from ..errors import CustodesError
+from ..host.untrusted import DataError, load_json
+from ..text import shorten_output
+
+REQUEST_TIMEOUT = 20.0
+"""Seconds for one request, including the time that a credential plugin needs."""
+
+MAX_PORT_FORWARDS = 20
+
+# kubectl ignores its standard input. The shell stops kubectl when this process closes the pipe, or is killed.
+_UNTIL_STDIN_CLOSES = '"$@" & exec >&- 2>&-; read -r line; kill $!'
+
+
+class KubectlError(CustodesError):
+    """A command failed. `reason` is the status of the API server, such as NotFound or Forbidden, or is empty."""
+
+    def __init__(self, message: str, reason: str = "") -> None:
+        super().__init__(message)
+        self.reason = reason
+
+
+@dataclass(frozen=True)
+class Kubectl:
+    """kubectl for one namespace. If `kubeconfig` or `context` is None, kubectl uses its default."""
+
+    namespace: str
+    kubeconfig: Optional[str] = None
+    context: Optional[str] = None
+
+    def command(self, *arguments: str) -> list[str]:
+        """Return the command line. Raises KubectlError if kubectl is not installed."""
+        if not shutil.which("kubectl"):
+            raise KubectlError(
+                "Cannot reach Kubernetes: kubectl is not on the PATH of this host. Install kubectl.", "NotInstalled"
+            )
+        options = {"namespace": self.namespace, "kubeconfig": self.kubeconfig, "context": self.context}
+        return ["kubectl", *(f"--{name}={value}" for name, value in options.items() if value), *arguments]
+
+    def run(
+        self, *arguments: str, stdin: str = "", output: Optional[IO[bytes]] = None, timeout: float = REQUEST_TIMEOUT
+    ) -> str:
+        """Return the output of a command, or write it to the file `output`. Raises KubectlError.
+
+        The timeout, in seconds, applies to the process. With --request-timeout, kubectl in a pod would ignore the
+        service account of that pod.
+        """
+        try:
+            result = subprocess.run(
+                self.command(*arguments),
+                input=stdin.encode(),
+                stdout=output or subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                timeout=timeout,
+                check=False,
+            )
+        except subprocess.TimeoutExpired:
+            raise self.make_error(arguments, f"no result within {timeout:g} s") from None
+        except OSError as error:
+            raise self.make_error(arguments, str(error)) from None
+        if result.returncode != 0:
+            text = (result.stderr + (result.stdout or b"")[-200:]).decode(errors="replace")
+            raise self.make_error(arguments, text or f"exit code {result.returncode}")
+        return (result.stdout or b"").decode(errors="replace")
+
+    def get(self, *arguments: str, schema: Any) -> Any:
+        """Return the result of ``kubectl get``, or None if the object does not exist. Raises KubectlError."""
+        text = self.run("get", *arguments, "--ignore-not-found", "--output=json")
+        try:
+            return load_json(text, schema, max_bytes=2**24) if text.strip() else None
+        except DataError as error:
+            raise self.make_error(("get", *arguments), f"the response is not valid, because {error}") from None
+
+    def make_error(self, arguments: tuple[str, ...], output: str) -> KubectlError:
+        """Return the error for the output of a failed command."""
+        # kubectl logs each retry of its API discovery before it prints the reason.
+        lines = [line for line in output.splitlines() if not re.match(r"[EWI]\d{4} ", line)] or output.splitlines()
+        text = shorten_output(hide_in_output(" ".join(lines)))
+        status = re.search(r"Error from server \((\w+)\)|\((Unauthorized)\)|is (forbidden)", text)
+        reason = next(filter(None, status.groups())).replace("forbidden", "Forbidden") if status else ""
+        advice = " Grant the permissions in manifests/rbac/vault-recovery.yml." if reason == "Forbidden" else ""
+        context = f" of the context {self.context}" if self.context else ""
+        return KubectlError(
+            f"'kubectl {' '.join(arguments[:2])}' failed in the namespace {self.namespace}{context}: "
+            f"{text.rstrip('.?')}.{advice}",
+            reason,
+        )
+
+
+class PortForward:
+    """A local port that leads to a port of a pod. kubectl runs until this process ends, or has enough newer forwards.
+
+    Attributes:
+        port: the port on 127.0.0.1.
+
+    Raises:
+        KubectlError: the pod is not running, or the API server refuses or does not respond.
+    """
+
+    _running: ClassVar[deque[subprocess.Popen[bytes]]] = deque()
+
+    def __init__(self, kubectl: Kubectl, pod: str, port: int) -> None:
+        self._kubectl, self._output = kubectl, ""
+        self._arguments = ("port-forward", f"pod/{pod}", f":{port}", "--address=127.0.0.1")
+        self._process = subprocess.Popen(  # pylint: disable=consider-using-with
+            ["/bin/sh", "-c", _UNTIL_STDIN_CLOSES, "sh", *kubectl.command(*self._arguments)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
+        self._running.append(self._process)
+        # HTTP libraries do not report when they no longer need a connection. They reconnect if it is closed.
+        if len(self._running) > MAX_PORT_FORWARDS:
+            self._running.popleft().__exit__(None, None, None)
+        listening = r"Forwarding from 127\.0\.0\.1:(\d+) .*\n"
+        output = self._read_until(listening, REQUEST_TIMEOUT)
+        if not (match := re.search(listening, output)):
+            raise kubectl.make_error(self._arguments, output or f"no result within {REQUEST_TIMEOUT:g} s")
+        self.port = int(match[1])
+
+    def read_error(self) -> Optional[KubectlError]:
+        """Return the reason why the connection to the pod was lost, or None if kubectl reports none."""
+        output = self._read_until(r"(?i)error.*\n", 0.5)
+        if "connection refused" in output:
+            return self._kubectl.make_error(self._arguments, "the pod refused the connection, so Vault is not running")
+        error = re.search(r"(?i)error.*", output)
+        return self._kubectl.make_error(self._arguments, error[0]) if error else None
+
+    def _read_until(self, pattern: str, timeout: float) -> str:
+        """Return all output so far, as soon as it matches the pattern, kubectl ends, or the timeout expires."""
+        deadline = time.monotonic() + timeout
+        pipe = self._process.stdout
+        while pipe and not pipe.closed and not re.search(pattern, self._output) and len(self._output) < 2**16:
+            readable = select.select([pipe], [], [], max(0, deadline - time.monotonic()))[0]
+            if not (chunk := os.read(pipe.fileno(), 4096) if readable else b""):
+                break
+            self._output += chunk.decode(errors="replace")
+        return self._output

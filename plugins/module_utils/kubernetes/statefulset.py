@@ -1,0 +1,199 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The StatefulSet that runs Vault, as the Helm charts of Vault and OpenBao create it."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from typing import IO, Any, Optional
+
+from .kubectl import REQUEST_TIMEOUT, Kubectl, KubectlError
+
+_METADATA = {"name": str, "uid": str, "deletionTimestamp": str}
+_CONTAINER = {
+    "name": str,
+    "env": [{"name": str, "value": str}],
+    "volumeMounts": [{"name": str, "mountPath": str}],
+}
+_STATEFULSET = {
+    "spec": {
+        "replicas": int,
+        "serviceName": str,
+        "podManagementPolicy": str,
+        "ordinals": {"start": int},
+        "volumeClaimTemplates": [{"metadata": _METADATA}],
+        "template": {"spec": {"containers": [_CONTAINER]}},
+    }
+}
+_POD = {"metadata": _METADATA, "status": {"phase": str}}
+_CLAIM = {"metadata": _METADATA, "spec": {"volumeName": str}}
+
+
+@dataclass(frozen=True)
+class StatefulSet:
+    """A StatefulSet, and the container in it that runs Vault.
+
+    Attributes:
+        urls: API address by pod name, as other pods in the namespace reach it. It includes pods that do not exist yet.
+        volume: name of the volume claim template for Vault's data.
+        data_path: mount point of that volume.
+        parallel: whether Kubernetes creates a pod even if the previous pods are not ready.
+    """
+
+    kubectl: Kubectl
+    name: str
+    urls: dict[str, str]
+    container: str
+    volume: str
+    data_path: str
+    parallel: bool
+
+    def execute(
+        self,
+        pod: str,
+        script: str,
+        *arguments: str,
+        output: Optional[IO[bytes]] = None,
+        timeout: float = REQUEST_TIMEOUT,
+    ) -> str:
+        """Run a shell script in Vault's container, and return its output. Raises KubectlError."""
+        command = ("exec", f"pod/{pod}", f"--container={self.container}", "--", "sh", "-ec", script, "sh", *arguments)
+        return self.kubectl.run(*command, output=output, timeout=timeout)
+
+    def find_pod(self, address: str) -> str:
+        """Return the pod for its name or its API address. Raises KubectlError if it is not one of these pods."""
+        pod = re.split(r"[.:/]", address.rpartition("//")[2].lower())[0]
+        if pod not in self.urls:
+            raise KubectlError(
+                f"The StatefulSet {self.name} has no pod {pod}, only {', '.join(self.urls)}. Nothing was changed."
+            )
+        return pod
+
+    def read_free_bytes(self, pod: str, path: str) -> int:
+        """Return the free space of a directory in a pod, or -1 if it is unknown."""
+        with suppress(KubectlError):
+            if match := re.search(r"\s(\d{1,18})\s+\d+%\s", self.execute(pod, 'df -Pk "$1"', path)):
+                return 1024 * int(match[1])
+        return -1
+
+    def has_volume(self, pod: str) -> bool:
+        """Return whether the pod has a volume that it could start with. Raises KubectlError."""
+        claim = self.kubectl.get(f"persistentvolumeclaim/{self.volume}-{pod}", schema=_CLAIM) or {}
+        return bool((claim.get("spec") or {}).get("volumeName"))
+
+    def recreate(self, pods: Sequence[str], timeout: float, sleep: Callable[[float], None] = time.sleep) -> None:
+        """Delete the pods, and wait up to `timeout` seconds until new pods run. Raises KubectlError."""
+        previous = {pod: self._read_pod(pod)[0] for pod in pods}
+        self.kubectl.run("delete", *(f"pod/{pod}" for pod in pods), "--wait=false", "--ignore-not-found")
+        deadline = time.monotonic() + timeout
+        for pod in pods:
+            while True:
+                try:
+                    uid, phase = self._read_pod(pod)
+                    if uid != previous[pod] and phase == "Running":
+                        break
+                    state = f"it is {phase}."
+                except KubectlError as error:
+                    # A short outage of the API server must not interrupt a restart.
+                    state = str(error)
+                if time.monotonic() > deadline:
+                    raise KubectlError(
+                        f"The pod {pod} was deleted, but is not running again after {timeout:g} s: {state} Run "
+                        f"'kubectl --namespace {self.kubectl.namespace} describe pod {pod}'."
+                    )
+                sleep(1)
+
+    def check_recoverable(self) -> None:
+        """Raise KubectlError if a recovery would get stuck halfway: a permission is missing, or pods start in order."""
+        pod = f"pod/{next(iter(self.urls))}"
+        for request in (
+            ("create", pod, "--subresource=portforward"),
+            ("create", pod, "--subresource=exec"),
+            ("delete", pod),
+        ):
+            # The exit code is 1 both for "no" and for an error.
+            try:
+                self.kubectl.run("auth", "can-i", *request)
+            except KubectlError as error:
+                raise KubectlError(
+                    f"Cannot confirm the permission to {' '.join(request)}: {error} Nothing was changed. The recovery "
+                    "needs the permissions in manifests/rbac/vault-recovery.yml."
+                ) from None
+        if not self.parallel and len(self.urls) > 1:
+            raise KubectlError(
+                f"Cannot recover the StatefulSet {self.name}: its podManagementPolicy is OrderedReady, so Kubernetes "
+                "does not create a pod while a previous pod is sealed or empty. Nothing was changed. Change the policy "
+                "to Parallel as described in docs/guides/vault-on-kubernetes.md, then run this again."
+            )
+
+    def _read_pod(self, pod: str) -> tuple[Optional[str], str]:
+        """Return the UID and the phase of a pod."""
+        found = self.kubectl.get(f"pod/{pod}", schema=_POD) or {}
+        metadata, status = found.get("metadata") or {}, found.get("status") or {}
+        phase = "Terminating" if metadata.get("deletionTimestamp") else status.get("phase") or "not created yet"
+        return metadata.get("uid"), phase
+
+
+def make_kubectl(options: Mapping[str, Any]) -> Kubectl:
+    """Return kubectl for the value of the connection option ``kubernetes``."""
+    return Kubectl(options["namespace"], options.get("kubeconfig"), options.get("context"))
+
+
+def pin_context(kubectl: Kubectl) -> Kubectl:
+    """Return kubectl with an explicit context, so that ``kubectl config use-context`` cannot redirect a recovery."""
+    if kubectl.context:
+        return kubectl
+    # The output is empty in a pod that uses its service account.
+    return replace(kubectl, context=kubectl.run("config", "view", "--output=jsonpath={.current-context}") or None)
+
+
+def read_statefulset(kubectl: Kubectl, name: str) -> StatefulSet:
+    """Read the StatefulSet. Raises KubectlError if it does not exist, has no pods, or has no volume for the data."""
+    where = f"StatefulSet {name} in the namespace {kubectl.namespace}"
+    where += f" of the context {kubectl.context}" if kubectl.context else ""
+    found = kubectl.get(f"statefulset/{name}", schema=_STATEFULSET)
+    if found is None:
+        raise KubectlError(
+            f"Cannot find the {where}. Nothing was changed. Install the Helm chart, or correct the options "
+            "statefulset, namespace and context."
+        )
+    spec = found.get("spec") or {}
+    if not spec.get("replicas"):
+        raise KubectlError(f"The {where} has 0 replicas. Nothing was changed. Scale it to the size of the cluster.")
+    claims = [(claim.get("metadata") or {}).get("name") for claim in spec.get("volumeClaimTemplates") or []]
+    # The charts have the claims "data" and, optionally, "audit".
+    volume = "data" if "data" in claims else next(filter(None, claims), "")
+    containers = ((spec.get("template") or {}).get("spec") or {}).get("containers") or []
+    mounts = [
+        (container, mount)
+        for container in containers
+        for mount in container.get("volumeMounts") or []
+        if mount.get("name") == volume
+    ]
+    if not mounts:
+        raise KubectlError(
+            f"The {where} mounts no volume claim template, so deleting a pod could delete its data. Nothing was "
+            "changed. In the Helm chart, enable server.ha.raft and server.dataStorage."
+        )
+    # A sidecar may mount the data, too.
+    container, mount = next((pair for pair in mounts if pair[0].get("name") in ("vault", "openbao")), mounts[0])
+    variables = {item.get("name"): item.get("value") or "" for item in container.get("env") or []}
+    address = re.fullmatch(r"(https?)://.*:(\d+)/?", variables.get("BAO_ADDR") or variables.get("VAULT_ADDR") or "")
+    scheme, port = address.groups() if address else ("https", "8200")
+    first = (spec.get("ordinals") or {}).get("start") or 0
+    pods = [f"{name}-{number}" for number in range(first, first + min(spec["replicas"], 100))]
+    urls = {pod: f"{scheme}://{pod}.{spec.get('serviceName') or name}:{port}" for pod in pods}
+    parallel = spec.get("podManagementPolicy") == "Parallel"
+    return StatefulSet(kubectl, name, urls, container.get("name"), volume, mount.get("mountPath"), parallel)
+
+
+def open_statefulset(options: Optional[Mapping[str, Any]]) -> StatefulSet:
+    """Read the StatefulSet that the connection option ``kubernetes`` names. Raises KubectlError."""
+    if not options:
+        raise KubectlError("Cannot find the pods: the option kubernetes is not set. Set at least its namespace.")
+    return read_statefulset(pin_context(make_kubectl(options)), options["statefulset"])

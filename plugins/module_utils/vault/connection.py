@@ -1,0 +1,98 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Options of the connection to one Vault node."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Optional, Union
+from urllib.parse import urlsplit
+
+from .errors import VaultConfigError
+
+
+@dataclass(frozen=True)
+class Connection:
+    """Connection options of one Vault node.
+
+    Attributes:
+        url: scheme, host and port, such as ``https://vault-1:8200``.
+        ca_cert: PEM file or directory with CA certificates to verify the server. None uses the system trust store.
+        validate_certs: False only if the operator has explicitly disabled certificate validation.
+        namespace: Vault Enterprise or OpenBao namespace.
+        timeout: read timeout in seconds.
+        connect_timeout: connection timeout in seconds.
+        retries: number of retries of a request that is safe to repeat.
+        proxies: proxies in the format of `requests`. None uses the proxy environment variables.
+        client_cert: certificate and key file for the cert auth method.
+        tls_server_name: name that the certificate must have, instead of the host of the URL.
+        resolve: ``HOST:PORT`` to connect to, by the ``HOST:PORT`` of a URL.
+        kubernetes: ``namespace``, ``statefulset``, ``kubeconfig`` and ``context`` of the pods to connect to.
+    """
+
+    url: str
+    ca_cert: Optional[str] = None
+    validate_certs: bool = True
+    namespace: Optional[str] = None
+    timeout: float = 30.0
+    connect_timeout: float = 5.0
+    retries: int = 2
+    proxies: Optional[Mapping[str, str]] = field(default=None, repr=False)
+    client_cert: Optional[tuple[str, str]] = None
+    tls_server_name: Optional[str] = None
+    resolve: Optional[Mapping[str, str]] = None
+    kubernetes: Optional[Mapping[str, Any]] = None
+
+    def __post_init__(self) -> None:
+        try:
+            parts = urlsplit(self.url)
+            port_is_valid = parts.port is None or parts.port > 0
+        except ValueError:
+            port_is_valid = False
+        if not port_is_valid or parts.scheme not in ("http", "https") or not parts.hostname:
+            # Omit the text before an @ and after a ? from the message, because it may be a password or a token.
+            shown = self.url.rpartition("@")[2].partition("?")[0]
+            raise VaultConfigError(
+                f"'{shown}' is not the address of a Vault server. Set the url option (or "
+                "VAULT_ADDR) to https://HOST:PORT."
+            )
+        if parts.username or parts.password or parts.query or parts.fragment:
+            raise VaultConfigError(
+                "The url option must be https://HOST:PORT without a user name, password or query string. Pass "
+                "credentials in the auth method's options."
+            )
+        if self.ca_cert and not os.path.exists(self.ca_cert):
+            raise VaultConfigError(
+                f"The CA bundle {self.ca_cert} does not exist on this host. Set ca_cert (or VAULT_CACERT) to the PEM "
+                "file of the CA that issued Vault's certificate."
+            )
+        for path in self.client_cert or ():
+            if "PRIVATE KEY-----" in str(path):
+                raise VaultConfigError("Cannot read the client certificate. Set the path of the key, not its content.")
+            if not os.access(path, os.R_OK):
+                raise VaultConfigError(
+                    f"Cannot read the client certificate file {path}. Check its path, owner and mode."
+                )
+
+    @classmethod
+    def from_options(cls, options: Mapping[str, Any], url: Optional[str] = None) -> Connection:
+        """Build a connection from module options. `url` overrides the option of the same name.
+
+        Options that are missing or None have their defaults. Raises VaultConfigError.
+        """
+        names = ("ca_cert", "validate_certs", "namespace", "timeout", "connect_timeout", "retries", "proxies")
+        overrides = {name: options[name] for name in names if options.get(name) is not None}
+        overrides |= {name: options.get(name) or None for name in ("tls_server_name", "resolve", "kubernetes")}
+        public, private = options.get("cert_auth_public_key"), options.get("cert_auth_private_key")
+        pair = (public, private) if public and private else None
+        return cls(url=url or options.get("url") or "", client_cert=pair, **overrides)
+
+    @property
+    def verify(self) -> Union[bool, str]:
+        """Value for the option ``verify`` of `requests`."""
+        if not self.validate_certs:
+            return False
+        return self.ca_cert or os.environ.get("REQUESTS_CA_BUNDLE") or True

@@ -1,0 +1,107 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reach a node whose address this host cannot use directly: at another address, or through Kubernetes."""
+
+from __future__ import annotations
+
+import re
+import socket
+from typing import Any, Optional
+from urllib.parse import urlsplit
+
+from ..kubernetes.kubectl import KubectlError, PortForward
+from ..kubernetes.statefulset import make_kubectl, read_statefulset
+from .connection import Connection
+from .errors import VaultConfigError, VaultError, VaultUnreachableError
+
+_ADDRESS = r"(\[[0-9a-fA-F:.]+\]|[\w.-]+):([0-9]{1,5})"
+
+
+class Route:
+    """The way to one node.
+
+    Attributes:
+        is_direct: False if the connection goes to another address than the URL names. It then uses no proxy.
+
+    Raises:
+        VaultConfigError: an option is invalid.
+    """
+
+    def __init__(self, connection: Connection) -> None:
+        url, resolve, kubernetes = connection.url, connection.resolve, connection.kubernetes
+        self._url, self._kubernetes = urlsplit(url), kubernetes
+        # The port forward ends at 127.0.0.1 in the pod. The name of the pod is not a good default: the usual
+        # certificate has it only as *.vault-internal, and OpenSSL rejects a wildcard before a single label.
+        self._tls_server_name = connection.tls_server_name or ("127.0.0.1" if kubernetes else None)
+        self._resolve = {_parse_address(name): _parse_address(target) for name, target in (resolve or {}).items()}
+        self._address = (self._url.hostname or "", self._url.port or (80 if self._url.scheme == "http" else 443))
+        self._pod = self._address[0].partition(".")[0]
+        self._forward: Optional[PortForward] = None
+        self.is_direct = not kubernetes and self._address not in self._resolve
+        if kubernetes and resolve:
+            raise VaultConfigError("Cannot use both resolve and kubernetes to reach the nodes. Remove one of them.")
+        if kubernetes and not re.fullmatch(rf"{re.escape(kubernetes['statefulset'])}-\d+", self._pod):
+            raise VaultConfigError(
+                f"Cannot reach {url} through Kubernetes: its host name does not start with the name of a pod of the "
+                f"StatefulSet {kubernetes['statefulset']}. Use an address such as "
+                f"https://{kubernetes['statefulset']}-0.{kubernetes['statefulset']}-internal:8200."
+            )
+
+    def configure(self, session: Any) -> None:
+        """Make a `requests` session use this route."""
+        if self.is_direct and not self._tls_server_name:
+            return
+        adapter = session.get_adapter(self._url.geturl())
+        if self._tls_server_name and self._url.scheme == "https":
+            build = adapter.proxy_manager_for
+            adapter.poolmanager.connection_pool_kw["server_hostname"] = self._tls_server_name
+            adapter.proxy_manager_for = lambda proxy: build(proxy, server_hostname=self._tls_server_name)
+        if not self.is_direct:
+            pools = adapter.poolmanager.pool_classes_by_scheme
+            pool = pools[self._url.scheme]
+            # urllib3's own SOCKS support overrides the same method.
+            connection = type("Connection", (pool.ConnectionCls,), {"_new_conn": lambda it: self._connect(it)})  # noqa: PLW0108
+            routed = type("Pool", (pool,), {"ConnectionCls": connection})
+            adapter.poolmanager.pool_classes_by_scheme = {**pools, self._url.scheme: routed}
+
+    def list_nodes(self) -> list[str]:
+        """Return the addresses of all nodes that the options make reachable. Raises VaultError."""
+        if not self._kubernetes:
+            hosts = [(f"[{host}]" if ":" in host else host, port) for host, port in self._resolve]
+            return [f"{self._url.scheme}://{host}:{port}" for host, port in hosts]
+        try:
+            return list(read_statefulset(make_kubectl(self._kubernetes), self._kubernetes["statefulset"]).urls.values())
+        except KubectlError as error:
+            raise _convert(error) from None
+
+    def explain(self, error: VaultError) -> VaultError:
+        """Return kubectl's reason for a lost connection if it has one, otherwise the error."""
+        cause = self._forward.read_error() if self._forward and isinstance(error, VaultUnreachableError) else None
+        return _convert(cause) if cause else error
+
+    def _connect(self, connection: Any) -> socket.socket:
+        if not self._kubernetes:
+            return socket.create_connection(self._resolve[self._address], connection.timeout)
+        try:
+            # Each connection has its own kubectl, because a port forward does not survive a restart of the pod.
+            self._forward = PortForward(make_kubectl(self._kubernetes), self._pod, self._address[1])
+        except KubectlError as error:
+            raise _convert(error) from None
+        return socket.create_connection(("127.0.0.1", self._forward.port), connection.timeout)
+
+
+def _convert(error: KubectlError) -> VaultError:
+    """A node that this user may not reach is not down, and waiting does not help."""
+    is_permanent = error.reason in ("Forbidden", "Unauthorized", "NotInstalled")
+    return (VaultConfigError if is_permanent else VaultUnreachableError)(str(error))
+
+
+def _parse_address(text: object) -> tuple[str, int]:
+    match = re.fullmatch(_ADDRESS, str(text))
+    if not match or not 0 < int(match[2]) < 65536:
+        raise VaultConfigError(
+            "The resolve option has a key or a value that is not HOST:PORT. Use a dictionary such as "
+            "{'vault-0.vault-internal:8200': '127.0.0.1:18200'}."
+        )
+    return match[1].strip("[]").lower(), int(match[2])

@@ -1,0 +1,123 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find and inspect the pods of a Vault cluster."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: vault_pods_info
+short_description: Find and inspect the pods of a Vault cluster
+version_added: 1.0.0
+description:
+  - Reads the StatefulSet in O(kubernetes), which is required, and returns the address of each pod.
+  - The module needs C(kubectl). It does not connect to Vault, so it ignores the other connection options.
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.connection
+  - custodes.security_dr.attributes.info
+options:
+  recovery:
+    description:
+      - Whether to fail if a recovery would get stuck, because a permission is missing or C(podManagementPolicy) is
+        not C(Parallel).
+    type: bool
+    default: false
+  snapshot:
+    description:
+      - Result of M(custodes.security_dr.vault_raft_snapshot_find). If set, the module checks that each pod can write
+        the log files of the snapshot's audit devices.
+    type: dict
+  raft_data:
+    description:
+      - Whether to read the Raft configuration of each pod. This copies its encrypted database to a temporary file.
+    type: bool
+    default: false
+  data_path:
+    description:
+      - Vault's data directory in the pods. The default is the mount point of the volume claim template C(data).
+    type: str
+"""
+
+EXAMPLES = r"""
+- name: Find the pods of Vault
+  custodes.security_dr.vault_pods_info:
+    kubernetes: {namespace: vault, statefulset: vault}
+  register: vault_pods
+"""
+
+RETURN = r"""
+kubernetes:
+  description: O(kubernetes) with the context that was used. Pass it to later tasks, so that they use the same cluster.
+  returned: success
+  type: dict
+  sample: {namespace: vault, statefulset: vault, context: prod}
+pods:
+  description:
+    - C(name) and C(url) of each pod.
+    - If O(raft_data=true), also C(node_id) and C(data), for M(custodes.security_dr.vault_quorum_preflight).
+  returned: success
+  type: list
+  elements: dict
+  sample: [{name: vault-0, url: "https://vault-0.vault-internal:8200"}]
+log_commands:
+  description: Command that prints the log of each pod, by pod name.
+  returned: success
+  type: dict
+  sample: {vault-0: kubectl --namespace=vault logs pod/vault-0 --container=vault --tail=5000}
+node_checks:
+  description: Result for each pod, like that of M(custodes.security_dr.vault_recovery_node_check).
+  returned: if O(snapshot) is set
+  type: list
+  elements: dict
+  sample: [{item: vault-0, audit_devices: [""], plugins: [], creatable_directories: []}]
+"""
+
+import shlex
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.pods import inspect_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pods import check_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import known_dependencies
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule(
+        {
+            "recovery": {"type": "bool", "default": False},
+            "snapshot": {"type": "dict"},
+            "raft_data": {"type": "bool", "default": False},
+            "data_path": {"type": "str"},
+        },
+        login=False,
+    )
+
+    def action() -> dict[str, Any]:
+        options = module.params
+        statefulset = open_statefulset(options["kubernetes"])
+        if options["recovery"]:
+            statefulset.check_recoverable()
+        pinned = {**options["kubernetes"], "context": statefulset.kubectl.context}
+        logs = ("logs", f"--container={statefulset.container}", "--tail=5000")
+        result = {
+            "changed": False,
+            "kubernetes": {name: value for name, value in pinned.items() if value},
+            "pods": [{"name": pod, "url": url} for pod, url in statefulset.urls.items()],
+            "log_commands": {pod: shlex.join(statefulset.kubectl.command(*logs, pod)) for pod in statefulset.urls},
+        }
+        if options["raft_data"]:
+            result["pods"] = inspect_pods(statefulset, options["data_path"] or statefulset.data_path)
+        if options["snapshot"]:
+            dependencies = known_dependencies(options["snapshot"].get("manifest") or {})
+            result["node_checks"] = check_pods(statefulset, dependencies)
+        return result
+
+    module.run(action)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,108 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Create a new Raft cluster from the surviving pods."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: vault_pods_peers_json
+short_description: Create a new Raft cluster from the surviving pods
+version_added: 1.0.0
+description:
+  - Used by C(playbooks/recover_vault_quorum.yml). In each surviving pod of the StatefulSet in O(kubernetes), which is
+    required, the module copies the data aside and writes C(raft/peers.json). It then restarts these pods
+    simultaneously.
+  - The module does not check that the quorum is lost. If it is not, the result is a second cluster.
+  - The module needs C(kubectl). It does not connect to Vault, so it ignores the other connection options.
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.connection
+  - custodes.security_dr.attributes
+attributes:
+  check_mode:
+    support: partial
+    details:
+      - The module only reads the StatefulSet.
+  diff_mode:
+    support: none
+  idempotent:
+    support: none
+    details:
+      - Each run restarts the pods. The data is copied once for each O(timestamp).
+options:
+  pods:
+    description: Names of the surviving pods.
+    type: list
+    elements: str
+    required: true
+  peers:
+    description: Peers of the new cluster, as returned by M(custodes.security_dr.vault_quorum_preflight).
+    type: list
+    elements: dict
+    required: true
+  timestamp:
+    description: Suffix of the directory for the copy, C(custodes-backup-TIMESTAMP).
+    type: str
+    required: true
+  data_path:
+    description:
+      - Vault's data directory in the pods. The default is the mount point of the volume claim template C(data).
+    type: str
+  wait_timeout:
+    description: Seconds to wait for the new pods to start.
+    type: float
+    default: 300.0
+"""
+
+EXAMPLES = r"""
+- name: Create a cluster of the surviving pods
+  custodes.security_dr.vault_pods_peers_json:
+    kubernetes: {namespace: vault}
+    pods: "{{ plan.survivors }}"
+    peers: "{{ plan.peers }}"
+    timestamp: 20261126T031500Z
+"""
+
+RETURN = r"""
+backup_path:
+  description: Directory with the copy of the data, in each of O(pods).
+  returned: success, except in check mode
+  type: str
+  sample: /vault/data/custodes-backup-20261126T031500Z
+"""
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.pods import recover_pods
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule(
+        {
+            "pods": {"type": "list", "elements": "str", "required": True},
+            "peers": {"type": "list", "elements": "dict", "required": True},
+            "timestamp": {"type": "str", "required": True},
+            "data_path": {"type": "str"},
+            "wait_timeout": {"type": "float", "default": 300.0},
+        },
+        login=False,
+    )
+
+    def action() -> dict[str, object]:
+        options = module.params
+        statefulset = open_statefulset(options["kubernetes"])
+        pods = [statefulset.find_pod(name) for name in options["pods"]]
+        if module.check_mode:
+            return {"changed": True}
+        path = options["data_path"] or statefulset.data_path
+        backup = recover_pods(statefulset, pods, path, options["peers"], options["timestamp"], options["wait_timeout"])
+        return {"changed": True, "backup_path": backup}
+
+    module.run(action)
+
+
+if __name__ == "__main__":
+    main()

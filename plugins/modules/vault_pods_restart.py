@@ -1,0 +1,117 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Restart the pods of a Vault cluster one at a time."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: vault_pods_restart
+short_description: Restart the pods of a Vault cluster one at a time
+version_added: 1.0.0
+description:
+  - Deletes each pod of the StatefulSet in O(kubernetes), which is required, and waits for the new pod before it deletes
+    the next one. The leader is last. If a pod does not become healthy, the module leaves the other pods running.
+  - A new pod has the current template of the StatefulSet, so the restart applies a pending C(helm upgrade).
+  - The module needs C(kubectl), but no token. O(url) is not used.
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.connection
+  - custodes.security_dr.attributes
+attributes:
+  check_mode:
+    support: full
+  diff_mode:
+    support: none
+  idempotent:
+    support: none
+    details:
+      - Each run restarts the pods.
+options:
+  nodes:
+    description:
+      - Addresses of the pods to restart. The default is all pods.
+    type: list
+    elements: str
+  key_shares:
+    description:
+      - Unseal key shares. Required for a Shamir seal, unless O(wait_for=reachable).
+    type: list
+    elements: str
+    default: []
+  wait_for:
+    description:
+      - Condition for the restart of the next pod.
+    type: str
+    choices:
+      serving: Every pod serves requests and reports the same leader. This must also be true before the first restart.
+      unsealed: The new pod is unsealed. After a restore, it may reach the other pods only when those have restarted.
+      reachable: The new pod responds. The module does not unseal it.
+    default: serving
+  wait_timeout:
+    description:
+      - Seconds to wait for each pod to start, and again for O(wait_for).
+    type: float
+    default: 300.0
+"""
+
+EXAMPLES = r"""
+- name: Restart Vault
+  custodes.security_dr.vault_pods_restart:
+    kubernetes: {namespace: vault}
+    ca_cert: /etc/vault.d/ca.pem
+"""
+
+RETURN = r"""
+pods:
+  description: Names of the pods, in the order of their restart.
+  returned: success
+  type: list
+  elements: str
+  sample: [vault-1, vault-2, vault-0]
+"""
+
+from dataclasses import replace
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pods import plan_restart, restart_pods
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule(
+        {
+            "nodes": {"type": "list", "elements": "str"},
+            "key_shares": {"type": "list", "elements": "str", "default": [], "no_log": True},
+            "wait_for": {"type": "str", "choices": ["serving", "unsealed", "reachable"], "default": "serving"},
+            "wait_timeout": {"type": "float", "default": 300.0},
+        },
+        login=False,
+    )
+
+    def action() -> dict[str, object]:
+        options = module.params
+        statefulset = open_statefulset(options["kubernetes"])
+        pinned = {**options["kubernetes"], "context": statefulset.kubectl.context}
+        listed = {statefulset.find_pod(url): url for url in options["nodes"] or statefulset.urls.values()}
+        clients = {
+            pod: VaultClient(replace(module.connection(url), kubernetes=pinned))
+            for pod, url in {**statefulset.urls, **listed}.items()
+            # The health of the cluster includes the pods that are not restarted.
+            if pod in listed or options["wait_for"] == "serving"
+        }
+        order = [pod for pod in plan_restart(clients, options["wait_for"], options["key_shares"]) if pod in listed]
+        if not module.check_mode:
+            restart_pods(
+                statefulset, clients, order, options["wait_for"], options["key_shares"], options["wait_timeout"]
+            )
+        return {"changed": True, "pods": order}
+
+    module.run(action)
+
+
+if __name__ == "__main__":
+    main()
