@@ -15,8 +15,9 @@ from pathlib import Path
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for as wait_until
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultMissedRestoreError
 from integration.run_ansible import Ansible
 from lab import Lab, LabError
@@ -230,14 +231,23 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
 def recover_while_a_node_is_down(lost: Origin, playbook: Playbook) -> Finished:
     """Run the playbook, and make the last node miss the key change of the restore."""
     late_node = lost.cluster.nodes[2]
+    lost.cluster.use_default_raft_timeouts()
+    lost.cluster.wipe_and_start()
     playbook.env = FORKED_MODULES
     run = playbook.start()
     run.wait_for_task("Record the start of the restore")
     run.pause()
-    wait_for("it has joined", lambda: late_node.health() == 429)
+    # Autopilot promotes the nodes one after the other. If only this one were a voter, its loss would break the quorum.
+    lost.cluster.root_token = json.loads((playbook.directory / "init.json").read_text())["root_token"]
+    lost.cluster.wait_voters()
     late_node.kill()
     run.resume()
-    wait_for("the restored cluster serves the origin's secret", lambda: has_origin_data(lost))
+    try:
+        wait_for("the restored cluster serves the origin's secret", lambda: has_origin_data(lost))
+    except LabError as error:
+        run.kill_all()
+        logs = "\n".join(node.log_tail() for node in lost.cluster.nodes)
+        raise LabError(f"{error}\n{run.output[-3000:]}\n{logs}") from None
     late_node.start()
     return run.finish(600)
 
