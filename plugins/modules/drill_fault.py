@@ -13,7 +13,8 @@ version_added: 1.0.0
 description:
   - Before the module injects the fault, it starts a rollback timer on the host. The timer rolls the fault back
     after O(rollback_after) seconds, even if the drill is killed or the controller fails.
-  - The timer is a transient systemd timer, or a background process on hosts without systemd.
+  - The timer is a transient systemd timer, or a background process on hosts without systemd. If its rollback
+    fails or hangs, the timer retries until the rollback succeeds.
   - If the fault has no effect, the module rolls it back immediately and fails.
   - In check mode, the module only checks that the fault can be injected.
 author: the custodes.security_dr authors (@custodes)
@@ -44,12 +45,17 @@ options:
     type: str
   kubernetes:
     description:
-      - Workload to scale to 0 replicas. The rollback restores the number of replicas. The host needs C(kubectl).
+      - Workload to scale to 0 replicas. The rollback restores the number of replicas. The host needs C(kubectl),
+        and the permissions in the collection's C(manifests/rbac/drill-fault.yml).
+      - The fault is active when no pod of the workload's selector is left, including terminating pods. Evicted and
+        completed pods do not count. The service is healthy when every replica is a ready pod.
+      - The module refuses a StatefulSet that deletes its volumes when it is scaled down.
+      - Pause any controller that would scale the workload up again. A HorizontalPodAutoscaler pauses at 0 replicas.
     type: dict
     suboptions:
       workload:
         description:
-          - Kind and name of the workload, such as C(statefulset/loki).
+          - Kind and name of a Deployment or StatefulSet, such as C(statefulset/loki).
         type: str
         required: true
       namespace:
@@ -63,7 +69,7 @@ options:
         type: path
       context:
         description:
-          - Context in the kubeconfig file.
+          - Context in the kubeconfig file. The default is the context that is current when the fault is injected.
         type: str
   commands:
     description:
@@ -97,6 +103,7 @@ options:
   wait:
     description:
       - Maximum number of seconds to wait until the fault is active, or until the service is healthy again.
+      - The module also retries a failed rollback for this long.
     type: float
     default: 60.0
   directory:
@@ -143,6 +150,8 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault, systemd_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor, describe_command
 
@@ -180,22 +189,20 @@ def main() -> None:
 def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     injector = faults.FaultInjector(Path(options["directory"]))
-    state = injector.state(options["name"])
-    fault = _from_options(options, state)
+    fault = _from_options(options)
+    if module.check_mode and options["state"] == "injected":
+        return {"changed": injector.would_inject(fault), "fault": None}
     if module.check_mode:
-        is_active = state is not None and injector.is_active(fault)
-        if options["state"] == "injected" and not is_active:
-            injector.check(fault)
-        return {"changed": not is_active if options["state"] == "injected" else state is not None, "fault": None}
+        return {"changed": injector.state(fault.name) is not None, "fault": None}
     if options["state"] == "injected":
         return injector.inject(fault, options["rollback_after"], options["wait"])
     return injector.roll_back(fault, options["wait"])
 
 
-def _from_options(options: dict[str, Any], state: Any) -> faults.Fault:
+def _from_options(options: dict[str, Any]) -> Fault:
     name = options["name"]
     if options["systemd_unit"]:
-        return faults.systemd_fault(name, options["systemd_unit"])
+        return systemd_fault(name, options["systemd_unit"])
     if options["commands"]:
         commands = options["commands"]
         if not all(commands.values()):
@@ -205,14 +212,8 @@ def _from_options(options: dict[str, Any], state: Any) -> faults.Fault:
             )
         # The description is saved, and appears in the drill record.
         description = Redactor(options).text(describe_command(commands["inject"]))
-        return faults.Fault(name, description, commands["inject"], commands["rollback"], commands["check"])
-    target = options["kubernetes"]
-    kubectl = ["kubectl"]
-    kubectl += ["--kubeconfig", target["kubeconfig"]] if target["kubeconfig"] else []
-    kubectl += ["--context", target["context"]] if target["context"] else []
-    workload, namespace = target["workload"], target["namespace"]
-    replicas = faults.desired_replicas(faults.run_command, workload, namespace, kubectl, state)
-    return faults.kubernetes_fault(name, workload, namespace, replicas, kubectl)
+        return Fault(name, description, commands["inject"], commands["rollback"], commands["check"])
+    return kubernetes_fault(name, options["kubernetes"])
 
 
 if __name__ == "__main__":

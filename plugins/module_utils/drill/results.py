@@ -72,10 +72,11 @@ def certificates_result(
 
     Args:
         before: certificates of the endpoints while the CA was unavailable.
-        failed_renewal: result of the renewal command while the CA was unavailable.
+        failed_renewal: result of the renewal command, or of the Certificate, while the CA was unavailable.
         renewed: the served certificates that the CA issued after its recovery.
         seconds: time from CA recovery until the new certificate is served.
     """
+    cause = f" with status {failed_renewal['rc']}" if "rc" in failed_renewal else f": {failed_renewal['problem']}"
     new_certificates = {
         f"new serial {entry['serial']} from {entry['issuer']}, valid from {entry['not_before']}, "
         f"root SHA-256 {entry['anchor']['fingerprint_sha256']}"
@@ -85,7 +86,7 @@ def certificates_result(
         "measured": round(seconds, 3),
         "evidence": [
             f"{len(before)} endpoints valid while the CA was unavailable",
-            f"renewal without the CA failed with status {failed_renewal['rc']}",
+            f"renewal without the CA failed{cause}",
             *sorted(new_certificates),
         ],
     }

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from ..host.files import explain, read_json, write_json
+from ..text import shorten_output
 from . import chain
 from .errors import DrillError
 
@@ -66,7 +67,7 @@ class SshSigner:
         status, output, stderr = self._run(argv, digest.encode())
         if status != 0 or "SIGNATURE" not in output:
             raise DrillError(
-                f"ssh-keygen cannot sign with {self.key}: {' '.join(stderr.split())[:300]}. If the key has a "
+                f"ssh-keygen cannot sign with {self.key}: {shorten_output(stderr)}. If the key has a "
                 "passphrase, add the key to ssh-agent."
             )
         return output

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 import signal
 import subprocess
 import time
@@ -14,10 +15,12 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import rollback_timer
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector, systemd_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault, systemd_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import result_from_failure
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
 
 LOKI = systemd_fault("logs", "loki.service")
 
@@ -135,13 +138,41 @@ def test_another_fault_with_the_same_name(host: Host, tmp_path: Path) -> None:
     assert host.active, "the injected fault is rolled back, not the requested one"
 
 
-def test_failed_rollback_script_writes_no_timestamp(tmp_path: Path) -> None:
-    """Run the shell script with a command that always fails, without delay between the attempts."""
-    script, file = faults._ROLLBACK_SCRIPT.replace("sleep 5", ":"), tmp_path / "file"
-    failed = subprocess.run(["sh", "-c", script, "sh", str(file), "false"], check=False)
-    assert (failed.returncode, file.exists()) == (1, False)
-    assert subprocess.run(["sh", "-c", script, "sh", str(file), "true"], check=False).returncode == 0
-    assert file.read_text().endswith("Z\n")
+@pytest.mark.parametrize(
+    ("rollback", "check", "attempts", "is_rolled_back"),
+    [
+        ("[ $(wc -l <attempts) -ge 30 ]", "false", 30, True),
+        ("false", "[ $(wc -l <attempts) -ge 3 ]", 3, True),
+        ("[ $(wc -l <attempts) -ge 2 ] || sleep 600", "false", 2, True),
+        ("rm state; false", "false", 1, False),
+    ],
+    ids=["fails for long", "repaired by hand", "hangs", "state deleted"],
+)
+def test_timer_retries(tmp_path: Path, rollback: str, check: str, attempts: int, is_rolled_back: bool) -> None:
+    """Run the shell script without delay between the attempts."""
+    script = rollback_timer._ROLLBACK_SCRIPT.replace("sleep 5", ":")
+    script = script.replace("limit=120", "limit=1") if "sleep" in rollback else script
+    (tmp_path / "state").touch()
+    commands = [shlex.join(["sh", "-c", command]) for command in (f"echo >>attempts; {rollback}", check)]
+    subprocess.run(["sh", "-c", script, "sh", "state", "file", *commands], cwd=tmp_path, check=False, timeout=120)
+    assert (tmp_path / "attempts").read_text() == "\n" * attempts
+    assert (tmp_path / "file").exists() == is_rolled_back
+
+
+def test_rollback_checks_the_injected_service(host: Host, tmp_path: Path) -> None:
+    host.injector(tmp_path).inject(LOKI, 600, 5)
+    host.failing_commands.add("systemctl start")
+    with pytest.raises(DrillError, match="Cannot roll back the fault within 5 s"):
+        host.injector(tmp_path).roll_back(Fault("logs", "", ["true"], ["true"], ["true"]), 5)
+    assert host.commands_run.count("systemctl start") > 1
+
+
+def test_reason_at_the_end_of_a_long_output_is_shown(tmp_path: Path) -> None:
+    output = "first line\n" + "a warning\n" * 2000 + "the reason"
+    with pytest.raises(DrillError, match=r"status 1: first line .{900,1000} the reason\."):
+        FaultInjector(tmp_path, lambda _argv: (1, output)).check(LOKI)
+    with pytest.raises(DrillError, match=r"first line .* the reason\."):
+        SshSigner("key", run=lambda _argv, _stdin: (1, "", output)).sign("digest")
 
 
 def test_no_fault_is_injected_into_an_unhealthy_service(host: Host, tmp_path: Path) -> None:
@@ -165,7 +196,7 @@ def test_no_fault_is_injected_without_a_rollback_timer(host: Host, tmp_path: Pat
 @pytest.mark.parametrize(
     ("failure_mode", "expected"),
     [
-        ("ignored_commands", "still succeeds after 5 s"),
+        ("ignored_commands", "After 5 s, .* still succeeds"),
         ("failing_commands", "'systemctl stop loki.service' failed with status 1"),
     ],
 )
@@ -190,9 +221,10 @@ def test_failed_rollback_keeps_the_timer(host: Host, tmp_path: Path) -> None:
 def test_service_that_stays_unhealthy_after_the_rollback(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
     host.ignored_commands.add("systemctl start")
-    with pytest.raises(DrillError, match=r"not healthy after the rollback: .* still fails after 5 s"):
+    with pytest.raises(DrillError, match=r"not healthy after the rollback: .* After 5 s, .* failed with status 3"):
         host.injector(tmp_path).roll_back(LOKI, 5)
-    assert (tmp_path / "logs.json").exists()
+    host.active = True
+    assert host.injector(tmp_path).roll_back(LOKI, 5)["fault"]["rolled_back_by"] == "drill"
 
 
 @pytest.mark.parametrize("name", ["", "Logs", "../logs", "a b", "a" * 42, "1"])
@@ -201,33 +233,17 @@ def test_invalid_names(host: Host, tmp_path: Path, name: str) -> None:
         host.injector(tmp_path).inject(systemd_fault(name, "loki.service"), 600, 5)
 
 
-def test_kubernetes_fault() -> None:
-    fault = faults.kubernetes_fault("logs", "statefulset/loki", "logging", 3, ["kubectl", "--context", "prod"])
-    assert " ".join(fault.inject) == "kubectl --context prod --namespace logging scale statefulset/loki --replicas=0"
-    assert fault.rollback[-1] == "--replicas=3"
-    assert "--for=jsonpath={.status.readyReplicas}=3" in fault.check
-
-
-def test_desired_replicas() -> None:
-    result = faults.desired_replicas(lambda _argv: (0, "3"), "statefulset/loki", "logging", ["kubectl"])
-    assert result == 3
-    state = {"rollback": ["kubectl", "scale", "statefulset/loki", "--replicas=5"]}
-    assert faults.desired_replicas(lambda _argv: (0, "0"), "statefulset/loki", "logging", ["kubectl"], state) == 5
-    with pytest.raises(DrillError, match=r"Cannot read the replica count of statefulset/loki in logging: .*NotFound"):
-        faults.desired_replicas(lambda _argv: (1, "NotFound"), "statefulset/loki", "logging", ["kubectl"])
-
-
 class TestWithoutSystemd:
     """Real processes, and a fault that deletes a file. The file exists while the service is healthy."""
 
     @pytest.fixture
-    def fault(self, tmp_path: Path) -> faults.Fault:
+    def fault(self, tmp_path: Path) -> Fault:
         file = tmp_path / "healthy"
         file.touch()
-        return faults.Fault("file", "rm healthy", ["rm", str(file)], ["touch", str(file)], ["test", "-e", str(file)])
+        return Fault("file", "rm healthy", ["rm", str(file)], ["touch", str(file)], ["test", "-e", str(file)])
 
     @pytest.mark.slow
-    def test_rolled_back_by_the_timer(self, fault: faults.Fault, tmp_path: Path) -> None:
+    def test_rolled_back_by_the_timer(self, fault: Fault, tmp_path: Path) -> None:
         injector = FaultInjector(tmp_path / "state", systemd=False)
         injector.inject(fault, 3, 5)
         deadline = time.monotonic() + 60
@@ -236,7 +252,7 @@ class TestWithoutSystemd:
         assert (tmp_path / "healthy").exists()
         assert injector.roll_back(fault, 5)["fault"]["rolled_back_by"] == "timer"
 
-    def test_rollback_stops_the_timer_process(self, fault: faults.Fault, tmp_path: Path) -> None:
+    def test_rollback_stops_the_timer_process(self, fault: Fault, tmp_path: Path) -> None:
         injector = FaultInjector(tmp_path / "state", systemd=False)
         injector.inject(fault, 600, 5)
         state = injector.state("file")

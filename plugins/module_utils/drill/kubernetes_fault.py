@@ -1,0 +1,240 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The fault that scales a Deployment or StatefulSet to 0 replicas with kubectl."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, ClassVar
+
+from ..host.untrusted import DataError, load_json
+from .errors import DrillError
+from .fault_commands import REPAIR_FIRST, Fault, Run, describe_failure
+
+_REQUEST_TIMEOUT = "--request-timeout=10s"
+_MAX_NAMES = 5
+_WORKLOAD = {
+    "metadata": {"generation": int},
+    "spec": {
+        "replicas": int,
+        "selector": {"matchLabels": {str: str}, "matchExpressions": [{"key": str, "operator": str, "values": [str]}]},
+        "persistentVolumeClaimRetentionPolicy": dict,
+    },
+    "status": {"readyReplicas": int},
+}
+_PODS = {"items": [{"metadata": {"name": str}, "status": {"phase": str, "conditions": [dict]}}]}
+_OPERATORS = {"In": "{0} in ({1})", "NotIn": "{0} notin ({1})", "Exists": "{0}", "DoesNotExist": "!{0}"}
+# Before its reason, kubectl prints an empty list, and a log line for each attempt to reach the API server.
+_NOISE = r"(?m)^(?:[EWI]\d{4} \d\d:.*|[{}]|    .*)$"
+
+
+@dataclass(frozen=True)
+class KubernetesFault(Fault):
+    """A fault that is in effect when no pod of the workload's selector is left.
+
+    Attributes:
+        target: the ``kubernetes`` option of the drill_fault module.
+        kubectl: kubectl with its global options. Empty until `prepare` has run.
+        replicas: number of replicas before the fault.
+    """
+
+    target: Mapping[str, Any]
+    kubectl: Sequence[str]
+    replicas: int
+
+    NOT_IN_EFFECT: ClassVar[str] = "The fault did not take full effect"
+
+    def prepare(self, run: Run, like_timer: Sequence[str]) -> Fault:
+        """Return the fault with its context and its number of replicas, and change nothing.
+
+        Args:
+            like_timer: prefix that runs a command with the environment of the rollback timer.
+
+        Raises:
+            DrillError: kubectl fails, a permission is missing, or the workload is unhealthy or would lose its volumes.
+        """
+        kubectl = self._choose_options(run)
+        spec = kubernetes_fault(self.name, self.target, kubectl)._read_workload(run)["spec"]  # noqa: SLF001 - same class
+        if (spec.get("persistentVolumeClaimRetentionPolicy") or {}).get("whenScaled") == "Delete":
+            raise DrillError(
+                f"{self._label} has persistentVolumeClaimRetentionPolicy.whenScaled: Delete, so Kubernetes would "
+                "delete its volumes at 0 replicas. Set the policy to Retain, or use another fault."
+            )
+        fault = kubernetes_fault(self.name, self.target, kubectl, spec["replicas"])
+        dry_run = [*fault.rollback, "--dry-run=server"]
+        problem = fault.execute(run, dry_run)
+        if problem:
+            raise DrillError(problem)
+        if like_timer and (problem := fault.execute(lambda argv: run([*like_timer, *argv]), dry_run)):
+            raise DrillError(
+                f"kubectl fails with the rollback timer's environment (only HOME, PATH and KUBECONFIG): {problem} "
+                "Move the other settings into the kubeconfig file, for example to proxy-url or exec.env."
+            )
+        problem = fault._why_not_ready(run)  # noqa: SLF001 - same class
+        if problem:
+            raise DrillError(f"{problem} {REPAIR_FIRST}")
+        return fault
+
+    def why_unhealthy(self, run: Run) -> str:
+        """Return an empty string only if every desired replica is a ready pod that is not terminating."""
+        try:
+            return self._why_not_ready(run)
+        except DrillError as error:
+            return str(error)
+
+    def why_inactive(self, run: Run) -> str:
+        """Return an empty string only if no pod is left. Raises DrillError if the API server does not confirm it."""
+        workload = self._read_workload(run)
+        if workload["spec"]["replicas"]:
+            return (
+                f"{self._label} was scaled up again, to {workload['spec']['replicas']}. If an operator, an autoscaler "
+                "or a GitOps controller manages its replicas, pause that controller for the drill."
+            )
+        pods = self._read_pods(run, workload)
+        if pods:
+            return (
+                f"{self._label} still has pods that match its selector: {_list_pods(pods)}. If they need more time "
+                "to terminate, increase the wait option (dr_drill_fault_wait)."
+            )
+        return self._why_unobserved(workload)
+
+    def undo(self, run: Run) -> str:
+        """Restore the number of replicas, unless the workload already has at least that many."""
+        try:
+            is_restored = self._read_workload(run)["spec"]["replicas"] >= self.replicas
+        except DrillError:
+            is_restored = False
+        return "" if is_restored else self.execute(run, self.rollback)
+
+    def execute(self, run: Run, argv: Sequence[str]) -> str:
+        """Run kubectl. Return the reason for a failure, or an empty string."""
+        status, output = run(argv)
+        return self._describe(argv, status, output) if status != 0 else ""
+
+    def show(self, argv: Sequence[str]) -> str:
+        """Return the complete command. Its arguments contain no secret."""
+        return shlex.join(argv)
+
+    def is_same(self, other: Fault) -> bool:
+        """Return whether both faults have the same options."""
+        return isinstance(other, KubernetesFault) and other.target == self.target
+
+    def to_state(self) -> dict[str, Any]:
+        """Return the values that a later rollback needs. ``kubernetes`` has the arguments of `kubernetes_fault`."""
+        arguments = {"target": dict(self.target), "kubectl": list(self.kubectl), "replicas": self.replicas}
+        return {**super().to_state(), "kubernetes": arguments}
+
+    @property
+    def _label(self) -> str:
+        return f"{self.target['workload']} in {self.target['namespace']}"
+
+    def _choose_options(self, run: Run) -> list[str]:
+        kubeconfig, context = self.target.get("kubeconfig"), self.target.get("context")
+        kubectl = ["kubectl", f"--kubeconfig={Path(kubeconfig).absolute()}"] if kubeconfig else ["kubectl"]
+        namespace = f"--namespace={self.target['namespace']}"
+        if not context:
+            # Name the context, so that the rollback reaches the same cluster after a `kubectl config use-context`.
+            argv = [*kubectl, "config", "current-context"]
+            status, output = run(argv)
+            if status != 0 and not kubeconfig and "KUBERNETES_SERVICE_HOST" in os.environ:
+                # With --request-timeout, kubectl ignores the pod's service account and connects to localhost:8080.
+                return [*kubectl, namespace]
+            if status != 0:
+                raise DrillError(self._describe(argv, status, output))
+            context = output.strip()
+        return [*kubectl, f"--context={context}", namespace, _REQUEST_TIMEOUT]
+
+    def _why_not_ready(self, run: Run) -> str:
+        workload = self._read_workload(run)
+        desired = workload["spec"]["replicas"]
+        if not desired:
+            return f"{self._label} is scaled to 0 replicas."
+        pods = self._read_pods(run, workload)
+        # The status can be outdated, and the selector can match pods of other owners, so both counts must be reached.
+        ready = min(list(pods.values()).count("Ready"), (workload.get("status") or {}).get("readyReplicas") or 0)
+        if ready < desired:
+            return f"{self._label} has {ready} of {desired} ready replicas. Pods: {_list_pods(pods) or 'none'}."
+        return self._why_unobserved(workload)
+
+    def _why_unobserved(self, workload: Mapping[str, Any]) -> str:
+        observed = (workload.get("status") or {}).get("observedGeneration")
+        if isinstance(observed, int) and observed < ((workload.get("metadata") or {}).get("generation") or 0):
+            return f"{self._label} has a change that its controller has not processed."
+        return ""
+
+    def _read_workload(self, run: Run) -> Any:
+        workload = self._get(run, _WORKLOAD, self.target["workload"])
+        spec = workload.get("spec") or {}
+        if spec.get("replicas") is None or not _format_selector(spec.get("selector") or {}):
+            raise DrillError(
+                f"{self._label} has no replica count or no label selector. Name a Deployment or a StatefulSet, such "
+                "as statefulset/loki."
+            )
+        return workload
+
+    def _read_pods(self, run: Run, workload: Mapping[str, Any]) -> dict[str, str]:
+        """Return the state of each pod by name. Evicted and completed pods run nothing and can stay for weeks."""
+        pods = self._get(run, _PODS, "pods", f"--selector={_format_selector(workload['spec']['selector'])}")
+        states = {(pod.get("metadata") or {}).get("name") or "": _get_state(pod) for pod in pods.get("items") or []}
+        return {name: state for name, state in states.items() if state not in ("Succeeded", "Failed")}
+
+    def _get(self, run: Run, schema: object, *arguments: str) -> Any:
+        argv = [*self.kubectl, "get", *arguments, "--output=json"]
+        status, output = run(argv)
+        if status != 0:
+            raise DrillError(self._describe(argv, status, output))
+        try:
+            return load_json(output, schema)
+        except DataError as error:
+            raise DrillError(f"Cannot read the output of '{self.show(argv)}': {error}.") from error
+
+    def _describe(self, argv: Sequence[str], status: int, output: str) -> str:
+        message = describe_failure(argv, status, re.sub(_NOISE, "", output).strip() or output, self.show(argv))
+        if status == 127:
+            return f"{message} Install kubectl on this host, or add its directory to PATH."
+        if re.search(r'is forbidden: User "', output):
+            return f"{message} The collection's manifests/rbac/drill-fault.yml has the required permissions."
+        return message
+
+
+def kubernetes_fault(
+    name: str, target: Mapping[str, Any], kubectl: Sequence[str] = (), replicas: int = 0
+) -> KubernetesFault:
+    """Return the fault for a workload. See `KubernetesFault` for the arguments."""
+    scale = [*kubectl, "scale", target["workload"]]
+    description = f"kubectl scale {target['workload']} in {target['namespace']} from {replicas} to 0 replicas"
+    # No single kubectl command checks the health, so the rollback timer retries until the rollback itself succeeds.
+    commands = [*scale, "--replicas=0"], [*scale, f"--replicas={replicas}"], ["false"]
+    return KubernetesFault(name, description, *commands, target, kubectl, replicas)
+
+
+def _format_selector(selector: Mapping[str, Any]) -> str:
+    """Return a LabelSelector in the syntax of ``--selector``, or an empty string if it has an unknown operator."""
+    terms = [f"{key}={value}" for key, value in (selector.get("matchLabels") or {}).items()]
+    for term in selector.get("matchExpressions") or []:
+        if term.get("operator") not in _OPERATORS:
+            return ""
+        terms.append(_OPERATORS[term["operator"]].format(term.get("key"), ",".join(term.get("values") or [])))
+    return ",".join(terms)
+
+
+def _get_state(pod: Mapping[str, Any]) -> str:
+    status = pod.get("status") or {}
+    if (pod.get("metadata") or {}).get("deletionTimestamp"):
+        return "Terminating"
+    if status.get("phase") != "Running":
+        return status.get("phase") or "Unknown"
+    conditions = [(item.get("type"), item.get("status")) for item in status.get("conditions") or []]
+    return "Ready" if ("Ready", "True") in conditions else "not ready"
+
+
+def _list_pods(pods: Mapping[str, str]) -> str:
+    names = [f"{name} ({state})" for name, state in sorted(pods.items(), key=lambda pod: pod[1] == "Ready")]
+    more = f" and {len(names) - _MAX_NAMES} more" if len(names) > _MAX_NAMES else ""
+    return ", ".join(names[:_MAX_NAMES]) + more

@@ -1,0 +1,76 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the Kubernetes fault with a simulated kubectl. tests/k8s/test_drill_fault.py uses a real cluster."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
+
+FAULT = kubernetes_fault("logs", {"workload": "statefulset/loki", "namespace": "logging"})
+READY = {"metadata": {}, "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
+TERMINATING = {**READY, "metadata": {"deletionTimestamp": "2026-11-27T09:00:30Z"}}
+EVICTED = {"metadata": {}, "status": {"phase": "Failed", "reason": "Evicted"}}
+
+
+class Kubectl:
+    """Return a workload whose status reports two ready replicas. A command that contains `failing` fails."""
+
+    def __init__(self, replicas: int, *pods: dict[str, Any], observed: int = 2, failing: str = "") -> None:
+        spec = {"replicas": replicas, "selector": {"matchLabels": {"app": "loki"}}}
+        status = {"readyReplicas": 2, "observedGeneration": observed}
+        self.workload = {"metadata": {"generation": 2}, "spec": spec, "status": status}
+        self.pods = [{**pod, "metadata": {**pod["metadata"], "name": f"loki-{n}"}} for n, pod in enumerate(pods)]
+        self.failing = failing
+
+    def __call__(self, argv: Sequence[str]) -> tuple[int, str]:
+        if self.failing in argv:
+            return 1, "error: the reason"
+        if "config" in argv:
+            return 0, "production\n"
+        return 0, json.dumps({"items": self.pods} if "pods" in argv else self.workload)
+
+
+@pytest.mark.parametrize(
+    ("kubectl", "is_active", "is_healthy"),
+    [
+        (Kubectl(2, READY, READY, EVICTED), False, True),
+        (Kubectl(2, READY, TERMINATING), False, False),
+        (Kubectl(2, READY, READY, observed=1), False, False),
+        (Kubectl(3, READY, READY, READY), False, False),
+        (Kubectl(2), False, False),
+        (Kubectl(0, TERMINATING), False, False),
+        (Kubectl(0, observed=1), False, False),
+        (Kubectl(0, EVICTED), True, False),
+    ],
+)
+def test_pods_decide(kubectl: Kubectl, is_active: bool, is_healthy: bool) -> None:
+    assert (not FAULT.why_inactive(kubectl), not FAULT.why_unhealthy(kubectl)) == (is_active, is_healthy)
+
+
+def test_failed_request_confirms_nothing() -> None:
+    with pytest.raises(DrillError, match="the reason"):
+        FAULT.why_inactive(Kubectl(0, failing="pods"))
+    assert "the reason" in FAULT.why_unhealthy(Kubectl(2, READY, READY, failing="pods"))
+
+
+def test_request_timeout_is_left_out_only_for_the_service_account_of_a_pod(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "10.0.0.1")
+    assert " ".join(FAULT.prepare(Kubectl(2, READY, READY), []).rollback) == (
+        "kubectl --context=production --namespace=logging --request-timeout=10s scale statefulset/loki --replicas=2"
+    )
+    in_pod = FAULT.prepare(Kubectl(2, READY, READY, failing="config"), [])
+    assert " ".join(in_pod.rollback) == "kubectl --namespace=logging scale statefulset/loki --replicas=2"
+
+
+def test_kubectl_must_work_in_the_environment_of_the_systemd_timer(tmp_path: Path) -> None:
+    with pytest.raises(DrillError, match="Nothing was injected: kubectl fails with the rollback timer's environment"):
+        FaultInjector(tmp_path, Kubectl(2, READY, READY, failing="env"), systemd=True).inject(FAULT, 600, 5)
