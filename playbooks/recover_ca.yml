@@ -22,7 +22,7 @@
       vars:
         __check_limit_any_host_in: [localhost]
 
-- name: Step 1 - Read the root of the rebuilt CA
+- name: Step 1 - Read the root of the rebuilt CA, and publish the root in Kubernetes
   hosts: localhost
   strategy: ansible.builtin.linear
   connection: local
@@ -36,6 +36,12 @@
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: recover
+
+    - name: Add the new root to the ConfigMaps in Kubernetes
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: publish
+      when: ca_rotation_configmaps | length > 0
 
 - name: Step 2 - Trust the new root on every host
   hosts: ca_rotation_clients

@@ -10,6 +10,7 @@
 # If a host is unreachable, the playbook fails before any step that would break that host's TLS connections. If a run is
 # interrupted, run the same command again to resume. --check changes nothing.
 # The options are in roles/ca_rotation/meta/argument_specs.yml; docs/guides/certificate-authorities.md describes the inventory.
+# For a rotation without hosts, see docs/guides/cert-manager.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -38,7 +39,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: preflight
 
-- name: Step 2 - Prepare the new root
+- name: Step 2 - Prepare the new root, and publish both roots in Kubernetes
   hosts: localhost
   strategy: ansible.builtin.linear
   connection: local
@@ -50,6 +51,12 @@
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: prepare
+
+    - name: Add both roots to the ConfigMaps in Kubernetes
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: publish
+      when: ca_rotation_configmaps | length > 0 and __ca_rotation_pem.new | length > 0
 
 - name: Step 3 - Trust both roots on every host
   hosts: ca_rotation_clients
@@ -182,4 +189,4 @@
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: scan_endpoints
-      when: not ansible_check_mode and groups['ca_rotation_removal'] | default([]) | length > 0
+      when: not ansible_check_mode and ca_rotation_retire | length > 0

@@ -17,7 +17,7 @@ description:
     cert-manager, and verifies the new certificate. The module never writes or deletes a Secret.
   - The module processes all Certificates, and then fails if any of them has a problem. After an issuer has returned a
     wrong chain, the module renews no more Certificates of that issuer.
-  - The required permissions are in C(docs/guides/cert-manager.md).
+  - The required permissions are in C(manifests/rbac/cert-manager.yml).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.kubernetes
@@ -31,7 +31,9 @@ attributes:
   diff_mode:
     support: none
   idempotent:
-    support: full
+    support: partial
+    details:
+      - With O(force=true), every run renews the certificates.
 requirements:
   - cryptography >= 42
   - kubernetes >= 24.2
@@ -54,7 +56,7 @@ options:
         required: true
   root:
     description:
-      - The new root certificate in PEM format.
+      - The new root certificate in PEM format. With O(force=true), this may be several roots.
     type: str
     required: true
   renew:
@@ -62,6 +64,12 @@ options:
       - Whether to renew certificates. If V(false), the module only verifies them.
     type: bool
     default: true
+  force:
+    description:
+      - Whether to also renew certificates that verify, as a drill does. The module then waits for an issuer that is
+        not ready, for O(wait_timeout) seconds.
+    type: bool
+    default: false
   wait_timeout:
     description:
       - Time to wait for each issuance, in seconds.
@@ -102,6 +110,10 @@ certificates:
       description: Reason why the Certificate failed, or an empty string.
       type: str
       sample: ""
+    issuance_failed:
+      description: Whether the problem is an issuer that is not ready, or an issuance that failed or did not finish.
+      type: bool
+      sample: false
     fingerprint_sha256:
       description: SHA-256 fingerprint of the certificate in the Secret, in hexadecimal.
       type: str
@@ -140,6 +152,7 @@ def main() -> None:
             },
             "root": required_text,
             "renew": {"type": "bool", "default": True},
+            "force": {"type": "bool", "default": False},
             "wait_timeout": {"type": "float", "default": 60.0},
         },
         vault=False,
@@ -152,7 +165,8 @@ def main() -> None:
 def _ensure(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     root = Bundle(options["root"].encode(), "the root option")
-    if len(root.roots) > 1 or not options["certificates"]:
+    force = options["force"] and options["renew"]
+    if (len(root.roots) > 1 and not force) or not options["certificates"]:
         # With both roots, every old certificate would pass.
         message = "Cannot run the task: root must contain exactly one certificate, and certificates must not be empty."
         module.fail_json(msg=f"{message} Nothing was changed.", error_type="OptionError")
@@ -160,12 +174,13 @@ def _ensure(module: SecurityDrModule) -> dict[str, Any]:
         api = kubernetes_api.connect(options)
     except ImportError as error:
         module.fail_json(msg=missing_required_lib("kubernetes"), exception=str(error))
-    manager = CertManager(api, root, options["wait_timeout"], check_mode=module.check_mode)
+    manager = CertManager(api, root, options["wait_timeout"], force=force, check_mode=module.check_mode)
     outcomes = manager.ensure(options["certificates"], renew=options["renew"])
     result = {"changed": any(outcome.renewed for outcome in outcomes), "certificates": list(map(asdict, outcomes))}
     problems = [f"{outcome.namespace}/{outcome.name}: {outcome.problem}" for outcome in outcomes if outcome.problem]
     if problems:
-        summary = f"{len(problems)} of {len(outcomes)} Certificates have problems. Keep the old root trusted."
+        summary = f"{len(problems)} of {len(outcomes)} Certificates have problems."
+        summary += "" if force else " Keep the old root trusted."
         module.fail_json(msg="\n".join([summary, *problems]), error_type="CaError", **result)
     return result
 

@@ -184,7 +184,6 @@ def main() -> None:
             "bundles": {**_LIST, "options": _FILE},
             "environment_services": {**_LIST, "elements": "str"},
             "registries": {**_LIST, "options": _REGISTRY},
-            "external_bundle": {"type": "str", "default": ""},
             "endpoint_scan": _LIST,
             "endpoint_scan_max_age": {"type": "float", "default": 3600.0},
             "reload_marker": {"type": "path"},
@@ -200,7 +199,7 @@ def _update_trust_stores(module: SecurityDrModule) -> dict[str, Any]:
     roots = parse_roots(options["roots"], now)
     check_signatures(roots, run)
     system = find_system_store(module.get_bin_path, ROOT)
-    store = TrustStore(roots, system, run, options["system"], options["external_bundle"], module.warn)
+    store = TrustStore(roots, system, run, options["system"], module.warn)
     bundles = [BundleFile.from_options(entry) for entry in options["bundles"]]
     bundles += [find_registry_bundle(entry, bool(store.bundle()), run, ROOT) for entry in options["registries"]]
     services = [find_service(name, run, ROOT) for name in options["environment_services"]]

@@ -29,7 +29,8 @@ from .processes import LabError, Server, free_port, wait_for
 
 API = "/apis/cert-manager.io/v1"
 EXTERNAL_API = "/apis/pki.example.com/v1beta1"
-"""The external issuer has the kind Authority. Its spec has `secretName`, and `answer`: sign, fail, deny or wait."""
+"""The external issuer has the kind Authority. Its spec has `secretName`, and `answer`: sign, fail, deny or wait.
+If `deployment` is the API path of a Deployment, the issuer answers only while that Deployment has a ready pod."""
 CLUSTER_NAMESPACE = "kube-system"
 """Namespace of the Secrets of cluster-wide issuers."""
 _REVISION = "cert-manager.io/certificate-revision"
@@ -141,7 +142,9 @@ class _Simulation:
         }[kind]
         issuer = self._cluster.request("GET", f"{collection}/{reference['name']}")
         answer, approved = issuer["spec"].get("answer", "sign"), _condition("Approved", "True", "Lab")
-        if answer == "wait":
+        deployment = issuer["spec"].get("deployment")
+        is_down = deployment and not self._cluster.request("GET", deployment)["status"].get("readyReplicas")
+        if answer == "wait" or is_down:
             return None
         if answer != "sign":
             first = _condition("Denied", "True", "Policy", "name not allowed") if answer == "deny" else approved

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test cert-manager renewals on a real API server, with exactly the permissions in the guide.
+"""Test cert-manager renewals on a real API server, with exactly the permissions in manifests/rbac.
 
 The controller is SIMULATED, unless CERT_MANAGER_BIN is set: see lab/cert_manager.py.
 """
@@ -11,7 +11,6 @@ from __future__ import annotations
 import base64
 import json
 import os
-import re
 import secrets
 from collections.abc import Iterator
 from pathlib import Path
@@ -36,9 +35,10 @@ def pem(data: dict[str, str], key: str = "tls.crt") -> str:
 
 
 def read_documented_roles() -> list[Any]:
-    guide = (ROOT / "docs/guides/cert-manager.md").read_text()
-    (block,) = re.findall(r"```yaml\n(apiVersion: rbac.*?)```", guide, re.DOTALL)
-    return list(yaml.safe_load_all(block))
+    role, cluster_role = yaml.safe_load_all((ROOT / "manifests/rbac/cert-manager.yml").read_text())
+    # The manifest asks for this rule if there is an external issuer.
+    cluster_role["rules"].append({"apiGroups": ["pki.example.com"], "resources": ["authorities"], "verbs": ["get"]})
+    return [role, cluster_role]
 
 
 class App:

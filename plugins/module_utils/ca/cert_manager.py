@@ -21,7 +21,7 @@ from ..errors import CustodesError
 from ..host.untrusted import parse_timestamp
 from ..tls.chain import Bundle, parse_certificates, verify_chain
 from .errors import CaError
-from .kubernetes_api import KubernetesApi, KubernetesError, build_path
+from .kubernetes_api import KubernetesApi, KubernetesError, build_path, get_condition, get_field
 
 _GROUP = "cert-manager.io"
 _POLL_SECONDS = 1.0
@@ -39,6 +39,10 @@ _SCHEMA = {
 }
 
 
+class IssuanceError(CaError):
+    """The issuer is not ready, or cert-manager did not get a certificate from it."""
+
+
 @dataclass
 class Outcome:
     """The result for one Certificate.
@@ -46,6 +50,7 @@ class Outcome:
     Attributes:
         renewed: whether a renewal was requested, or would be requested in check mode.
         problem: why the Certificate needs attention; empty if it does not.
+        issuance_failed: whether the problem is an IssuanceError.
         fingerprint_sha256, issuer, not_after: fields of the certificate in the Secret; empty if there is none.
     """
 
@@ -53,6 +58,7 @@ class Outcome:
     name: str
     renewed: bool = False
     problem: str = ""
+    issuance_failed: bool = False
     fingerprint_sha256: str = ""
     issuer: str = ""
     not_after: str = ""
@@ -65,6 +71,7 @@ class CertManager:
         api: the API server.
         root: the root that the certificates must verify with.
         timeout: seconds to wait for each issuance.
+        force: also renew certificates that verify, and wait for an issuer that is not ready.
         check_mode: send the update as a dry run, and wait for no issuance.
     """
 
@@ -74,6 +81,7 @@ class CertManager:
         root: Bundle,
         timeout: float,
         *,
+        force: bool = False,
         check_mode: bool = False,
         clock: Callable[[], float] = time.time,
         sleep: Callable[[float], None] = time.sleep,
@@ -81,6 +89,7 @@ class CertManager:
         self._api = api
         self._root = root
         self._timeout = timeout
+        self._force = force
         self._check_mode = check_mode
         self._clock = clock
         self._sleep = sleep
@@ -97,13 +106,13 @@ class CertManager:
                 else:
                     outcome.problem = self._find_problem(self._read(outcome), outcome)
             except (CustodesError, ValueError) as error:
-                outcome.problem = str(error)
+                outcome.problem, outcome.issuance_failed = str(error), isinstance(error, IssuanceError)
         return outcomes
 
     def _renew(self, outcome: Outcome) -> None:
         for _attempt in range(_UPDATE_ATTEMPTS):
             certificate = self._read(outcome)
-            if not self._find_problem(certificate, outcome):
+            if not self._find_problem(certificate, outcome) and not self._force:
                 return
             issuer = self._check_issuer(certificate, outcome.namespace)
             if _is_issuing(certificate):
@@ -120,16 +129,16 @@ class CertManager:
         if self._check_mode:
             return
         certificate = self._wait_for_issuance(outcome)
-        issuing = _get_condition(certificate, "Issuing")
+        issuing = get_condition(certificate, "Issuing")
         # With server-side apply, cert-manager sets the reason Issued instead of removing the condition.
         if issuing and issuing.get("reason") != "Issued":
-            raise CaError(
+            raise IssuanceError(
                 f"The renewal failed: {_describe(issuing)}{self._describe_next_request(certificate, outcome)} The "
                 "Secret was not changed."
             )
         if problem := self._find_problem(certificate, outcome):
             # Only the request shows the issuer's answer. The owner of the namespace can modify the Secret.
-            issued = _get(self._find_request(certificate, outcome, 0), "status", "certificate")
+            issued = get_field(self._find_request(certificate, outcome, 0), "status", "certificate")
             if (chain := _decode(issued, "the CertificateRequest")) and not self._verify(chain).chain_valid:
                 self._wrong_issuers[issuer] = f"{outcome.namespace}/{outcome.name}"
             raise CaError(
@@ -149,7 +158,7 @@ class CertManager:
             "reason": "ManuallyTriggered",
             "message": "Renewal requested by custodes.security_dr for a new root",
             "lastTransitionTime": f"{start:%Y-%m-%dT%H:%M:%SZ}",
-            "observedGeneration": _get(certificate, "metadata", "generation"),
+            "observedGeneration": get_field(certificate, "metadata", "generation"),
         }
         others = [condition for condition in status.get("conditions") or [] if condition.get("type") != "Issuing"]
         body = {**certificate, "status": {**status, "conditions": [*others, issuing]}}
@@ -168,7 +177,7 @@ class CertManager:
         certificate = self._poll(lambda: self._read(outcome), lambda current: not _is_issuing(current))
         if _is_issuing(certificate):
             request = self._describe_next_request(certificate, outcome)
-            raise CaError(
+            raise IssuanceError(
                 f"The issuance did not finish in {self._timeout:g} s and is still in progress."
                 + (request or " There is no CertificateRequest for it. Check that cert-manager is running.")
             )
@@ -182,7 +191,7 @@ class CertManager:
 
     def _read(self, outcome: Outcome) -> Any:
         certificate = self._api.find(_path(outcome, "certificates", outcome.name), _SCHEMA)
-        if not _get(certificate, "spec", "secretName"):
+        if not get_field(certificate, "spec", "secretName"):
             raise CaError("The Certificate does not exist. Check its name, its namespace and the cluster.")
         return certificate
 
@@ -190,7 +199,7 @@ class CertManager:
         """Return why the Certificate still depends on another root, or an empty string. Updates `outcome`."""
         name = certificate["spec"]["secretName"]
         path = build_path("api", "v1", "namespaces", outcome.namespace, "secrets", name)
-        data = _get(self._api.find(path, {"data": {str: str}}), "data") or {}
+        data = get_field(self._api.find(path, {"data": {str: str}}), "data") or {}
         request = self._find_request(certificate, outcome, 0)
         source = f"tls.crt of the Secret {name}"
         try:
@@ -201,8 +210,8 @@ class CertManager:
             outcome.fingerprint_sha256, outcome.issuer = verdict.fingerprint_sha256, verdict.issuer
             outcome.not_after = verdict.not_after
             # If a Secret was filled by hand, only the request shows which key the issuer used.
-            if verdict.chain_valid and (issued := _get(request, "status", "certificate")):
-                source = f"The certificate in the CertificateRequest {_get(request, 'metadata', 'name')}"
+            if verdict.chain_valid and (issued := get_field(request, "status", "certificate")):
+                source = f"The certificate in the CertificateRequest {get_field(request, 'metadata', 'name')}"
                 verdict = self._verify(_decode(issued, source) or chain)
             if not verdict.chain_valid:
                 return f"{source} (issuer {verdict.issuer}) does not verify with the new root: {verdict.cause}"
@@ -221,12 +230,12 @@ class CertManager:
 
     def _find_request(self, certificate: Any, outcome: Outcome, offset: int) -> Any:
         """Return the request of the current (0) or next (1) revision, or None, because requests may be deleted."""
-        revision = str((_get(certificate, "status", "revision") or 0) + offset)
+        revision = str((get_field(certificate, "status", "revision") or 0) + offset)
         for request in self._api.items(_path(outcome, "certificaterequests"), _SCHEMA):
             # An earlier Certificate with the same name may have left requests with the same revisions.
-            owners = [owner.get("uid") for owner in _get(request, "metadata", "ownerReferences") or []]
-            number = _get(request, "metadata", "annotations", f"{_GROUP}/certificate-revision")
-            if number == revision and _get(certificate, "metadata", "uid") in owners:
+            owners = [owner.get("uid") for owner in get_field(request, "metadata", "ownerReferences") or []]
+            number = get_field(request, "metadata", "annotations", f"{_GROUP}/certificate-revision")
+            if number == revision and get_field(certificate, "metadata", "uid") in owners:
                 return request
         return None
 
@@ -234,17 +243,17 @@ class CertManager:
         request = self._find_request(certificate, outcome, 1)
         if request is None:
             return ""
-        label = f" The CertificateRequest {_get(request, 'metadata', 'name')}"
+        label = f" The CertificateRequest {get_field(request, 'metadata', 'name')}"
         for kind, state in (("Denied", "was denied"), ("InvalidRequest", "is invalid")):
-            if (condition := _get_condition(request, kind)).get("status") == "True":
+            if (condition := get_condition(request, kind)).get("status") == "True":
                 return f"{label} {state}: {_describe(condition)} Fix the cause, and delete that request."
-        if condition := _get_condition(request, "Ready"):
+        if condition := get_condition(request, "Ready"):
             return f"{label} reports: {_describe(condition)}"
-        return f"{label} has no answer from its {'issuer' if _get_condition(request, 'Approved') else 'approver'}."
+        return f"{label} has no answer from its {'issuer' if get_condition(request, 'Approved') else 'approver'}."
 
     def _check_issuer(self, certificate: Any, namespace: str) -> str:
         """Return the name of the issuer for messages. Raises CaError unless the issuer is ready."""
-        reference = _get(certificate, "spec", "issuerRef") or {}
+        reference = get_field(certificate, "spec", "issuerRef") or {}
         group, kind = reference.get("group") or _GROUP, reference.get("kind") or "Issuer"
         name = reference.get("name") or ""
         version, resource = self._discover(group, kind)
@@ -253,22 +262,26 @@ class CertManager:
         if label in self._wrong_issuers:
             raise CaError(f"Not renewed, because {label} issued a wrong chain for {self._wrong_issuers[label]}.")
         path = build_path("apis", group, version, *scope, resource["name"], name)
-        schema = {"metadata": {"generation": int}, "status": {"conditions": _get(_SCHEMA, "status", "conditions")}}
-        issuer = self._poll(lambda: self._api.find(path, schema), lambda found: not found or _is_observed(found))
+        schema = {"metadata": {"generation": int}, "status": {"conditions": get_field(_SCHEMA, "status", "conditions")}}
+        issuer = self._poll(lambda: self._api.find(path, schema), self._is_settled)
         if not issuer:
             raise CaError(f"Not renewed, because {label} does not exist. Create it, or correct spec.issuerRef.")
         if not _is_observed(issuer):
             raise CaError(f"Not renewed, because {label} has no Ready condition for its current configuration.")
-        if (ready := _get_condition(issuer, "Ready")).get("status") != "True":
-            raise CaError(f"Not renewed, because {label} is not ready: {_describe(ready)} Fix the issuer.")
+        if (ready := get_condition(issuer, "Ready")).get("status") != "True":
+            raise IssuanceError(f"Not renewed, because {label} is not ready: {_describe(ready)} Fix the issuer.")
         return label
+
+    def _is_settled(self, issuer: Any) -> bool:
+        ready = get_condition(issuer, "Ready").get("status") == "True"
+        return not issuer or (_is_observed(issuer) and (ready or not self._force))
 
     def _discover(self, group: str, kind: str) -> tuple[str, Any]:
         """Return the API version and the resource of a kind. External issuers choose their own plural and scope."""
         versions = self._api.find(build_path("apis", group), {"versions": [{"version": str}]})
-        for version in [entry.get("version") or "" for entry in _get(versions, "versions") or []]:
+        for version in [entry.get("version") or "" for entry in get_field(versions, "versions") or []]:
             listing = self._api.find(build_path("apis", group, version), {"resources": [{"name": str}]})
-            for resource in _get(listing, "resources") or []:
+            for resource in get_field(listing, "resources") or []:
                 if resource.get("kind") == kind and "/" not in (resource.get("name") or "/"):
                     return version, resource
         raise CaError(f"Not renewed, because the cluster has no kind {kind} in {group}. Check spec.issuerRef.")
@@ -278,23 +291,13 @@ def _path(outcome: Outcome, *segments: str) -> str:
     return build_path("apis", _GROUP, "v1", "namespaces", outcome.namespace, *segments)
 
 
-def _get(value: Any, *keys: str) -> Any:
-    for key in keys:
-        value = (value or {}).get(key)
-    return value
-
-
-def _get_condition(resource: Any, kind: str) -> Any:
-    return next((item for item in _get(resource, "status", "conditions") or [] if item.get("type") == kind), {})
-
-
 def _is_issuing(certificate: Any) -> bool:
-    return bool(_get_condition(certificate, "Issuing").get("status") == "True")
+    return bool(get_condition(certificate, "Issuing").get("status") == "True")
 
 
 def _is_observed(issuer: Any) -> bool:
     """Return whether the Ready condition refers to the current spec. External issuers may omit the generation."""
-    ready, generation = _get_condition(issuer, "Ready"), _get(issuer, "metadata", "generation") or 0
+    ready, generation = get_condition(issuer, "Ready"), get_field(issuer, "metadata", "generation") or 0
     return bool(ready and (ready.get("observedGeneration") or generation) >= generation)
 
 

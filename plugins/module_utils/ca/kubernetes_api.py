@@ -32,7 +32,7 @@ _MAX_PAGES = 500
 _TIMEOUT = 30.0
 _ADVICE = {
     401: " Check api_key, or the credentials in the kubeconfig.",
-    403: " Grant the permissions in docs/guides/cert-manager.md.",
+    403: " Grant the permissions in the collection's manifests/rbac directory.",
 }
 _SETTINGS = {
     "host": "host",
@@ -71,7 +71,7 @@ class KubernetesApi:
         failure = f"Cannot {method} {path} on {self._url}"
         try:
             status, data = self._send(method, path, body)
-            if status == 200:
+            if status in (200, 201):
                 return load_json(data, schema)
         except (urllib3.exceptions.HTTPError, HTTPException, OSError, DataError) as error:
             cause = getattr(error, "reason", None) or error
@@ -91,9 +91,9 @@ class KubernetesApi:
                 raise
         return None
 
-    def items(self, path: str, schema: Any) -> Iterator[Any]:
+    def items(self, path: str, schema: Any, **parameters: str) -> Iterator[Any]:
         """Yield the objects of a collection. Raises KubernetesError."""
-        query = {"limit": "200"}
+        query = {"limit": "200", **parameters}
         for _page in range(_MAX_PAGES):
             page = self.request("GET", f"{path}?{urlencode(query)}", {"items": [schema], "metadata": {"continue": str}})
             yield from page.get("items") or []
@@ -102,8 +102,14 @@ class KubernetesApi:
                 return
         raise KubernetesError(f"Cannot GET {path} on {self._url}: the list has more than {_MAX_PAGES} pages.")
 
+    def apply(self, path: str, body: object, manager: str, *, dry_run: bool) -> None:
+        """Create an object, or overwrite the given fields, with server-side apply. Raises KubernetesError."""
+        query = {"fieldManager": manager, "force": "true", **({"dryRun": "All"} if dry_run else {})}
+        self.request("PATCH", f"{path}?{urlencode(query)}", dict, body)
+
     def _send(self, method: str, path: str, body: object) -> tuple[int, bytes]:
-        headers = {"Accept": "application/json", "Content-Type": "application/json", "User-Agent": "custodes"}
+        content_type = "application/apply-patch+yaml" if method == "PATCH" else "application/json"
+        headers = {"Accept": "application/json", "Content-Type": content_type, "User-Agent": "custodes"}
         if authorization := (self._authorization() or "").strip():
             if not (authorization.isascii() and authorization.isprintable()):
                 raise DataError("the token contains an invalid character")
@@ -126,6 +132,18 @@ class KubernetesApi:
 def build_path(*segments: str) -> str:
     """Return the path of a URL. A segment cannot add other segments or a query."""
     return "".join(f"/{quote(segment, safe='')}" for segment in segments)
+
+
+def get_field(value: Any, *keys: str) -> Any:
+    """Return a nested field, or None. The API server omits empty fields, and a controller adds the status later."""
+    for key in keys:
+        value = (value or {}).get(key)
+    return value
+
+
+def get_condition(resource: Any, kind: str) -> Any:
+    """Return a status condition, or an empty dictionary."""
+    return next((item for item in get_field(resource, "status", "conditions") or [] if item.get("type") == kind), {})
 
 
 def connect(options: Mapping[str, Any]) -> KubernetesApi:

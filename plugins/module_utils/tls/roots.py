@@ -174,6 +174,16 @@ def check_signatures(roots: Iterable[Root], run: Callable[[Sequence[str]], tuple
             )
 
 
+def reject_expired(roots: Iterable[Root], existing: Iterable[str], location: str) -> None:
+    """Raise TlsError if an expired root would be added. An expired root that is already trusted is kept."""
+    for root in roots:
+        if root.present and root.expired and root.fingerprint not in existing:
+            raise TlsError(
+                f"The root {root.name} expired on {root.not_after:%Y-%m-%d %H:%M} UTC, so it was not added to "
+                f"{location}. Nothing was changed. Provide the new root."
+            )
+
+
 def check_endpoint_scan(
     roots_to_remove: Iterable[Root],
     endpoint_scan: Sequence[Mapping[str, Any]],

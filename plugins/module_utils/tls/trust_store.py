@@ -9,7 +9,7 @@ A certificate is removed only if it is listed in `roots`. A change that would re
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
@@ -19,7 +19,7 @@ from ..host.paths import remove_empty_directory
 from ..host.service_paths import Permissions, ensure_directory, put, read, resolve
 from .errors import TlsError
 from .keystore import Keystore
-from .roots import Root
+from .roots import Root, reject_expired
 from .service_environment import Service
 from .store_files import (
     HEADER,
@@ -95,8 +95,6 @@ class TrustStore:
         system: the system trust store; None if there is none.
         run: function that runs a command.
         manage_system: whether to manage the roots in the system trust store.
-        external_bundle: PEM certificates of a bundle outside of this host, such as a ConfigMap. The same rules apply to
-            them.
         warn: function that reports a warning.
 
     The constructor and all methods can raise TlsError. They raise FileError if a file cannot be read or written.
@@ -108,7 +106,6 @@ class TrustStore:
         system: Optional[SystemStore],
         run: Run,
         manage_system: bool = True,
-        external_bundle: str = "",
         warn: Warn = lambda _message: None,
     ) -> None:
         if manage_system and system is None:
@@ -119,17 +116,13 @@ class TrustStore:
         self._roots = roots
         self._system = SystemUpdater(system, run, warn) if system else None
         self._managed = self._system if manage_system else None
-        self._external_bundle = parse_replaceable(external_bundle.encode(errors="replace"), "external_bundle")
         self._listed_fingerprints = {root.fingerprint for root in roots}
 
     def plan(
         self, bundles: Sequence[BundleFile] = (), keystores: Sequence[Keystore] = (), services: Sequence[Service] = ()
     ) -> Plan:
         """Return the pending changes without applying them."""
-        reject_unlisted("external_bundle", self._external_bundle, self._listed_fingerprints)
-        if self._external_bundle:
-            _reject_expired(self._roots, self._external_bundle, "external_bundle")
-        trusted = set(self._external_bundle)
+        trusted: set[str] = set()
         files = [*bundles, *(service.bundle for service in services)]
         keystores = list({identify(keystore.path): keystore for keystore in keystores}.values())
         self._check_paths(files, keystores)
@@ -232,7 +225,7 @@ class TrustStore:
             path = store.anchor(root.name)
             before, existing = _read_replaceable(path)
             reject_unlisted(path, existing, {root.fingerprint})
-            _reject_expired([root], {*existing, *system_roots}, store.anchors)
+            reject_expired([root], {*existing, *system_roots}, store.anchors)
             if root.present and store.links and not store.has_link(root.name):
                 # Debian's update command overwrites any file or link at this path.
                 link = store.link(root.name)
@@ -275,7 +268,7 @@ class TrustStore:
             # The distribution may have removed a root since this module copied it.
             copied = {key for key in existing if before and _system_label(key) in before.data}
         reject_unlisted(path, existing, {*self._listed_fingerprints, *system, *copied})
-        _reject_expired(self._roots, existing, path)
+        reject_expired(self._roots, existing, path)
         trusted.update(existing)
         data = self.bundle() + b"".join(_system_label(key) + pem for key, pem in system.items() if pem)
         if not data:
@@ -292,7 +285,7 @@ class TrustStore:
     ) -> list[tuple[Keystore, dict[str, str], dict[str, str]]]:
         stores = [(keystore, *keystore.plan(self._roots)) for keystore in keystores]
         for keystore, current, _desired in stores:
-            _reject_expired(self._roots, current.values(), keystore.path)
+            reject_expired(self._roots, current.values(), keystore.path)
             trusted.update(current.values())
         return [entry for entry in stores if entry[1] != entry[2]]
 
@@ -362,16 +355,6 @@ def _make_parents(path: str, created: list[str]) -> None:
         _make_parents(parent, created)
         ensure_directory(parent, Permissions(0o755))
         created.append(parent)
-
-
-def _reject_expired(roots: Iterable[Root], existing: Iterable[str], location: str) -> None:
-    """Raise TlsError if an expired root would be added. An expired root that is already trusted is kept."""
-    for root in roots:
-        if root.present and root.expired and root.fingerprint not in existing:
-            raise TlsError(
-                f"The root {root.name} expired on {root.not_after:%Y-%m-%d %H:%M} UTC, so it was not added to "
-                f"{location}. Nothing was changed. Provide the new root."
-            )
 
 
 def _format_aliases(entries: Mapping[str, str]) -> str:

@@ -17,7 +17,7 @@ ca_rotation_key_type: rsa
 ca_rotation_old_file: ""
 ca_rotation_new_file: ""
 
-# Hosts that must trust the root, and the CA bundle that the role reads on each host to verify its trust store.
+# Hosts that must trust the root (none if only pods do), and the CA bundle that the role reads on each host to verify its trust store.
 ca_rotation_hosts: all
 ca_rotation_bundle: ""
 ca_rotation_trust_role: custodes.security_dr.trust_store
@@ -39,6 +39,11 @@ ca_rotation_reissue_services: []
 # cert-manager Certificates to renew, and the options for the connection to their cluster.
 ca_rotation_cert_manager: []
 ca_rotation_kubernetes: {}
+# ConfigMaps that give the roots to pods: [{name: internal-ca, namespace_selector: {example.com/trust: internal}}, …]
+ca_rotation_configmaps: []
+# Seconds until the kubelets have updated the mounted ConfigMaps, and a task file that makes pods read their files again.
+ca_rotation_configmap_delay: 120
+ca_rotation_reload_pods_tasks: ""
 
 # To retire the old root, set this option to its name. Do so only when no certificate from that root is in use.
 ca_rotation_retire: ""

@@ -59,7 +59,7 @@ argument_specs:
         type: str
         default: ""
       ca_rotation_hosts:
-        description: Inventory pattern of the hosts that must trust the root.
+        description: Inventory pattern of the hosts that must trust the root. Set it to V(none) if only pods trust the root.
         type: str
         default: all
       ca_rotation_bundle:
@@ -81,7 +81,7 @@ argument_specs:
         elements: dict
         default: []
       ca_rotation_wait:
-        description: Time to wait for servers to present their new certificates, and for each cert-manager issuance, in seconds.
+        description: Time to wait for servers to present their new certificates, and for each cert-manager issuance and for trust-manager, in seconds.
         type: int
         default: 60
       ca_rotation_probes:
@@ -129,7 +129,7 @@ argument_specs:
       ca_rotation_cert_manager:
         description:
           - cert-manager Certificates that must verify with the new root. The playbooks renew them if necessary. The
-            controller needs the Python package C(kubernetes) and the permissions in C(docs/guides/cert-manager.md).
+            controller needs the Python package C(kubernetes) and the permissions in C(manifests/rbac/cert-manager.yml).
         type: list
         elements: dict
         default: []
@@ -142,6 +142,23 @@ argument_specs:
             description: Name of the Certificate.
             type: str
             required: true
+      ca_rotation_configmaps:
+        description: >-
+          ConfigMaps that give the roots to pods. Each entry takes C(name), C(key), C(trust_manager), and C(namespace) or C(namespace_selector), as
+          M(custodes.security_dr.trust_store_configmap) does. The CA signs with the new root only after every ConfigMap has that root.
+        type: list
+        elements: dict
+        default: []
+      ca_rotation_configmap_delay:
+        description: Time to wait for the kubelets to update the mounted ConfigMaps, in seconds.
+        type: int
+        default: 120
+      ca_rotation_reload_pods_tasks:
+        description: >-
+          Task file that makes pods read their roots and certificates again, for example by restarting them. It runs on the controller after the
+          ConfigMaps have the new root, and again after the Certificates are renewed.
+        type: str
+        default: ""
       ca_rotation_kubernetes:
         description: >-
           Kubernetes connection options, as accepted by M(custodes.security_dr.cert_manager_certificate). If empty, the
@@ -166,6 +183,10 @@ argument_specs:
     options: *options
   prepare:
     short_description: Create the new root
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
+    options: *options
+  publish:
+    short_description: Add the roots to the ConfigMaps in Kubernetes
     description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   find_bundle:

@@ -10,3 +10,10 @@
     - ca_rotation_cert_manager | length > 0
     # In check mode, the new root may not exist yet.
     - not ansible_check_mode or hostvars['localhost'].__ca_rotation_pem.new | length > 0
+  register: __ca_rotation_renewal
+
+- name: Run the operator's tasks to load the certificates in the pods
+  ansible.builtin.include_tasks: "{{ ca_rotation_reload_pods_tasks }}"
+  when:
+    - ca_rotation_reload_pods_tasks | length > 0 and not ansible_check_mode
+    - __ca_rotation_renewal is changed or __ca_rotation_initial_scan.problems | length > 0

@@ -84,13 +84,15 @@
   ansible.builtin.add_host:
     name: "{{ item }}"
     groups: ca_rotation_clients
-  loop: "{{ query('ansible.builtin.inventory_hostnames', ca_rotation_hosts) }}"
+  loop: "{{ query('ansible.builtin.inventory_hostnames', ca_rotation_hosts) if ca_rotation_hosts != 'none' else [] }}"
   changed_when: false
 
 - name: Fail if ca_rotation_hosts matches no host
   ansible.builtin.assert:
-    that: groups['ca_rotation_clients'] | default([]) | length > 0
-    fail_msg: "No host in the inventory matches ca_rotation_hosts ({{ ca_rotation_hosts }}). No host was changed. Correct the pattern."
+    that: __ca_rotation_clients | length > 0 or (ca_rotation_hosts == 'none' and ca_rotation_configmaps | length > 0)
+    fail_msg: >-
+      No host in the inventory matches ca_rotation_hosts ({{ ca_rotation_hosts }}). No host was changed. Correct the pattern. If only pods trust the root,
+      set ca_rotation_hosts to none and set ca_rotation_configmaps.
     quiet: true
 
 - name: Find the servers that do not chain to the new root yet

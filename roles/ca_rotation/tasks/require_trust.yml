@@ -7,3 +7,9 @@
       CA and the server certificates were not changed. Make the hosts reachable, then run the playbook
       again without --limit.
     quiet: true
+
+- name: Fail unless every ConfigMap has the new root
+  ansible.builtin.include_tasks: configmaps.yml
+  vars:
+    __ca_rotation_configmap_options: "{{ __ca_rotation_configmap_check }}"
+  when: ca_rotation_configmaps | length > 0

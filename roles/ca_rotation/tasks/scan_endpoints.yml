@@ -1,9 +1,15 @@
 ---
 - name: Fail if a host's trust store was not read
   ansible.builtin.assert:
-    that: __ca_rotation_unverified_hosts | length == 0 and __ca_rotation_bundles | length > 0
+    that: __ca_rotation_unverified_hosts | length == 0 and (__ca_rotation_bundles | length > 0 or ca_rotation_hosts == 'none')
     fail_msg: "The trust stores of these hosts were not verified: {{ __ca_rotation_unverified_hosts | join(', ') }}. Run the playbook again without --limit."
     quiet: true
+
+- name: Check that every ConfigMap still has the new root
+  ansible.builtin.include_tasks: configmaps.yml
+  vars:
+    __ca_rotation_configmap_options: "{{ __ca_rotation_configmap_check }}"
+  when: ca_rotation_configmaps | length > 0
 
 # A Certificate may have no endpoint, and its Secret may have been replaced since the renewal.
 - name: Verify the cert-manager Certificates with the new root
@@ -37,4 +43,4 @@
   ansible.builtin.debug:
     msg: >-
       All {{ ca_rotation_endpoints | length }} servers chain to the new root, and clients on all
-      {{ groups['ca_rotation_clients'] | length }} hosts accept their certificates.
+      {{ __ca_rotation_clients | length }} hosts accept their certificates.{{ ' Every ConfigMap has the new root.' if ca_rotation_configmaps else '' }}

@@ -31,10 +31,10 @@ __ca_rotation_needs_reissue: >-
   or lookup('ansible.builtin.file', __ca_rotation_state_file) | trim != hostvars['localhost'].__ca_rotation_fingerprints.new }}
 # One bundle is sufficient for all hosts with identical trust stores.
 __ca_rotation_bundles: >-
-  {{ groups['ca_rotation_clients'] | map('extract', hostvars) | selectattr('__ca_rotation_fetched_bundle', 'defined')
+  {{ __ca_rotation_clients | map('extract', hostvars) | selectattr('__ca_rotation_fetched_bundle', 'defined')
   | map(attribute='__ca_rotation_fetched_bundle') | groupby('checksum') | map('last') | map('first') | map(attribute='dest') | list }}
 __ca_rotation_unverified_hosts: >-
-  {{ groups['ca_rotation_clients'] | reject('in', groups['ca_rotation_clients'] | map('extract', hostvars)
+  {{ __ca_rotation_clients | reject('in', __ca_rotation_clients | map('extract', hostvars)
   | selectattr('__ca_rotation_trust_check', 'defined') | selectattr('__ca_rotation_trust_check.problems', 'defined')
   | selectattr('__ca_rotation_trust_check.problems', 'eq', []) | map(attribute='inventory_hostname')) | list }}
 # The operator's other roots stay in the list, because a bundle contains exactly the listed roots.
@@ -43,3 +43,9 @@ __ca_rotation_other_roots: >-
   | list }}
 # A recovery does not manage the old root, even if the inventory still sets ca_rotation_old.
 __ca_rotation_root_names: "{{ [ca_rotation_old, ca_rotation_new] if 'old' in hostvars['localhost'].__ca_rotation_pem else [ca_rotation_new] }}"
+# The group does not exist if only pods trust the root.
+__ca_rotation_clients: "{{ groups['ca_rotation_clients'] | default([]) }}"
+__ca_rotation_old_root: {name: "{{ ca_rotation_old }}", content: "{{ __ca_rotation_pem.old }}"}
+__ca_rotation_new_root: {name: "{{ ca_rotation_new }}", content: "{{ __ca_rotation_pem.new }}"}
+__ca_rotation_publishes_old: "{{ 'old' in __ca_rotation_pem and not __ca_rotation_skip_old }}"
+__ca_rotation_configmap_check: {roots: ["{{ __ca_rotation_new_root }}"], publish: false}

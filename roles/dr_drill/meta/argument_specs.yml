@@ -220,6 +220,8 @@ argument_specs:
         description:
           - The C(command) that renews a certificate and reloads the server, and the C(host) to run it on. The command is a list of
             arguments. It must fail if the CA is unavailable.
+          - Alternatively, the C(certificate) that cert-manager renews, with its C(namespace) and C(name). C(kubernetes) then has the connection options of
+            M(custodes.security_dr.cert_manager_certificate), and C(wait) is the number of seconds to try while the CA is down (defaults to 30).
         type: dict
         default: {}
       dr_drill_certificates_objective:

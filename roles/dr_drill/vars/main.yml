@@ -53,6 +53,11 @@ __dr_drill_faults:
   certificates: "{{ dr_drill_certificates_fault }}"
   host_detection: "{{ dr_drill_host_detection_fault }}"
   monitoring: "{{ dr_drill_monitoring_fault }}"
+__dr_drill_uses_cert_manager: "{{ 'certificate' in dr_drill_certificates_renew }}"
+__dr_drill_renewal_tasks: "{{ 'renew_cert_manager.yml' if __dr_drill_uses_cert_manager else 'renew_command.yml' }}"
+__dr_drill_renewer: >-
+  {{ dr_drill_certificates_renew.certificate.namespace ~ '/' ~ dr_drill_certificates_renew.certificate.name if __dr_drill_uses_cert_manager
+  else dr_drill_certificates_renew.host }}
 # Required variables of each drill part.
 __dr_drill_required_vars:
   vault: [dr_drill_vault_hosts, dr_drill_vault_unreachable, vault_recovery_canaries, vault_recovery_snapshot]

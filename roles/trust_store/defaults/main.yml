@@ -16,8 +16,10 @@ trust_store_environment_services: []
 # [{name: "registry.example.com:5000", runtime: docker}, {name: registry.example.com, runtime: containerd}, …]
 trust_store_registries: []
 # {name: internal-ca, namespace: default, key: ca.crt}
-# The controller writes this ConfigMap with the kubernetes.core collection.
+# For several namespaces: {name: internal-ca, namespace_selector: {example.com/trust: internal}}
 trust_store_configmap: {}
+# Options for the connection from the controller to Kubernetes, such as kubeconfig and context.
+trust_store_kubernetes: {}
 
 # systemd units to reload after a change, or to restart if they cannot be reloaded.
 trust_store_reload_services: []

@@ -63,10 +63,18 @@ argument_specs:
         default: []
       trust_store_configmap:
         description: >-
-          ConfigMap that stores the roots. The keys are C(name), C(namespace) (defaults to V(default)) and C(key)
-          (defaults to V(ca.crt)). The controller writes it with the C(kubernetes.core) collection.
+          ConfigMaps that store the roots. The keys are C(name), C(key) (defaults to V(ca.crt)), and either C(namespace) (defaults to V(default))
+          or the labels in C(namespace_selector). With labels, the role writes a trust-manager Bundle if the cluster has that resource, unless
+          C(trust_manager) is V(false). C(wait_timeout) limits the wait for trust-manager, in seconds. The controller needs the Python package C(kubernetes).
         type: dict
         default: {}
+      trust_store_kubernetes:
+        description: >-
+          Kubernetes connection options, as accepted by M(custodes.security_dr.trust_store_configmap). If empty, the role uses the environment and the
+          default kubeconfig.
+        type: dict
+        default: {}
+        no_log: true
       trust_store_reload_services:
         description: systemd units to reload after a change, or to restart if they cannot be reloaded. If a run is
           interrupted before the reload, the next run reloads them.

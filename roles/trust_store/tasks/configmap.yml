@@ -1,15 +1,15 @@
 ---
-# If there are no roots, the task sets the role's key in the ConfigMap to an empty string. The ConfigMap is kept, because it may have other keys.
-- name: Apply the ConfigMap
-  kubernetes.core.k8s:
-    definition:
-      apiVersion: v1
-      kind: ConfigMap
-      metadata:
-        name: "{{ trust_store_configmap.name }}"
-        namespace: "{{ __trust_store_namespace }}"
-      data: "{{ {__trust_store_key: __trust_store_result.bundle} }}"
-    state: present
+# Input: __trust_store_dry_run. The module reads every ConfigMap back after a change.
+- name: Publish the roots to Kubernetes{{ ' (dry run)' if __trust_store_dry_run else '' }}
+  custodes.security_dr.trust_store_configmap:
+    roots: "{{ trust_store_roots }}"
+    endpoint_scan: "{{ trust_store_endpoint_scan }}"
+    endpoint_scan_max_age: "{{ trust_store_endpoint_scan_max_age }}"
+  module_defaults:
+    custodes.security_dr.trust_store_configmap: "{{ trust_store_kubernetes | combine(trust_store_configmap) }}"
+  check_mode: "{{ __trust_store_dry_run or ansible_check_mode }}"
+  register: __trust_store_published
+  changed_when: __trust_store_published is changed and not __trust_store_dry_run
   delegate_to: localhost
   become: false
   run_once: true

@@ -10,6 +10,8 @@
   register: __trust_store_unit
   failed_when: __trust_store_unit.rc != 0 or __trust_store_unit.stdout != 'loaded'
 
-- name: Read the ConfigMap before the change
-  ansible.builtin.include_tasks: read_configmap.yml
-  when: trust_store_configmap | length > 0
+- name: Check the ConfigMaps before a host is changed
+  ansible.builtin.include_tasks: configmap.yml
+  vars:
+    __trust_store_dry_run: true
+  when: trust_store_configmap | length > 0 and not ansible_check_mode

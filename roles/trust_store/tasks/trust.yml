@@ -10,12 +10,13 @@
     bundles: "{{ trust_store_bundles }}"
     environment_services: "{{ trust_store_environment_services }}"
     registries: "{{ trust_store_registries }}"
-    external_bundle: "{{ __trust_store_external_bundle }}"
     endpoint_scan: "{{ trust_store_endpoint_scan }}"
     endpoint_scan_max_age: "{{ trust_store_endpoint_scan_max_age }}"
     reload_marker: "{{ __trust_store_marker if __trust_store_services | length > 0 else omit }}"
   register: __trust_store_result
 
-- name: Update the ConfigMap
+- name: Update the ConfigMaps
   ansible.builtin.include_tasks: configmap.yml
+  vars:
+    __trust_store_dry_run: false
   when: trust_store_configmap | length > 0

@@ -19,16 +19,3 @@
   changed_when: false
   register: __trust_store_unit
   failed_when: __trust_store_unit.stdout == 'failed'
-
-- name: Read the ConfigMap after the change
-  ansible.builtin.include_tasks: read_configmap.yml
-  when: trust_store_configmap | length > 0
-
-- name: Check that the ConfigMap contains the roots
-  ansible.builtin.assert:
-    that: __trust_store_external_bundle == __trust_store_result.bundle
-    fail_msg: >-
-      The ConfigMap {{ __trust_store_namespace }}/{{ trust_store_configmap.name | default('') }} does not contain the
-      roots that this role wrote to it. Find and stop the other program that writes to the ConfigMap, then run the role again.
-    quiet: true
-  when: trust_store_configmap | length > 0

@@ -1,0 +1,10 @@
+---
+# Input: __ca_rotation_configmap_options. Unlisted roots stay, because a recovery may have no other copy of the lost root.
+- name: Read the ConfigMaps back{{ ' after publishing the roots' if __ca_rotation_configmap_options.publish | default(true) else '' }}
+  custodes.security_dr.trust_store_configmap:
+    keep_unlisted: true
+    wait_timeout: "{{ ca_rotation_wait }}"
+  module_defaults:
+    custodes.security_dr.trust_store_configmap: "{{ ca_rotation_kubernetes | combine(item, __ca_rotation_configmap_options) }}"
+  loop: "{{ ca_rotation_configmaps }}"
+  register: __ca_rotation_configmap_result

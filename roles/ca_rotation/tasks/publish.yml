@@ -1,0 +1,19 @@
+---
+- name: Add the roots to the ConfigMaps
+  ansible.builtin.include_tasks: configmaps.yml
+  vars:
+    __ca_rotation_configmap_options:
+      roots: "{{ __ca_rotation_other_roots + ([__ca_rotation_old_root] if __ca_rotation_publishes_old else []) + [__ca_rotation_new_root] }}"
+
+# A resumed run waits too, because it cannot know how long the interrupted run has waited.
+- name: Give the pods time to trust the new root
+  when: not ansible_check_mode and (__ca_rotation_configmap_result is changed or __ca_rotation_initial_scan.problems | length > 0)
+  block:
+    - name: Wait until the kubelets have updated the mounted ConfigMaps
+      ansible.builtin.wait_for:
+        timeout: "{{ ca_rotation_configmap_delay }}"
+      when: ca_rotation_configmap_delay | int > 0
+
+    - name: Run the operator's tasks to load the roots in the pods
+      ansible.builtin.include_tasks: "{{ ca_rotation_reload_pods_tasks }}"
+      when: ca_rotation_reload_pods_tasks | length > 0
