@@ -102,7 +102,8 @@ def test_prometheus_evaluates_the_rules_without_a_restart(installed: Site) -> No
     )
     assert "CertificateRenewalFailing" in alerts_by_file["monitoring-health.yml"]
     assert installed.prometheus.pid == pid
-    watchdog = yaml.safe_load(installed.files()["monitoring-health.yml"])["groups"][0]["rules"][2]
+    rules = yaml.safe_load(installed.files()["monitoring-health.yml"])["groups"][0]["rules"]
+    (watchdog,) = [rule for rule in rules if rule.get("alert") == "Watchdog"]
     assert watchdog["labels"] == {"severity": "none", "component": "prometheus", "prometheus": "primary"}
 
 

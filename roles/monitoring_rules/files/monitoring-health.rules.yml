@@ -10,18 +10,28 @@ groups:
   - name: monitoring-health
     interval: 10s
     rules:
+      # Expiry time of the certificate of each probed endpoint. A failed handshake reports no expiry time, and the handshake fails
+      # once the certificate has expired. The rule therefore keeps its own last value while the probe fails.
+      - record: security:endpoint_expiry:timestamp_seconds
+        expr: >-
+          probe_ssl_earliest_cert_expiry
+          or ignoring (component) (last_over_time(security:endpoint_expiry:timestamp_seconds[1h]) and ignoring (component) probe_success == 0)
+        labels: {component: certificates}
+
       # Seconds until expiry, for certificates that should have been renewed by now. If the exporter reports the planned
       # renewal time, the rule ignores a certificate until that time. Endpoint probes do not report a renewal time. If an endpoint
       # has a short-lived certificate, give it the target label short_lived="true".
+      # cert-manager's series are matched on all labels, because the namespace of a Certificate is in `namespace` with
+      # honor_labels, and in `exported_namespace` without it.
       - record: security:certificate_left:seconds
         expr: >-
           (certmanager_certificate_expiration_timestamp_seconds{name!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} > 0) - time()
-          unless on (cluster, namespace, name) certmanager_certificate_renewal_timestamp_seconds > time()
+          unless certmanager_certificate_renewal_timestamp_seconds > time()
           or (x509_cert_not_after{filepath!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?",
           secret_name!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?",
           secret_key!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} - time())
           unless (x509_cert_not_after - time()) / (x509_cert_not_after - x509_cert_not_before) > 0.25
-          or probe_ssl_earliest_cert_expiry{short_lived!="true"} - time()
+          or security:endpoint_expiry:timestamp_seconds{short_lived!="true"} - time()
         labels: {component: certificates}
 
       # Seconds until expiry, for CA certificates. The rule recognizes a CA by the name of the certificate, the file, the Secret or
@@ -29,7 +39,7 @@ groups:
       - record: security:ca_left:seconds
         expr: >-
           (certmanager_certificate_expiration_timestamp_seconds{name=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} > 0) - time()
-          unless on (cluster, namespace, name) certmanager_certificate_renewal_timestamp_seconds > time()
+          unless certmanager_certificate_renewal_timestamp_seconds > time()
           or (x509_cert_not_after{filepath=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"}
           or x509_cert_not_after{secret_name=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"}
           or x509_cert_not_after{secret_key=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"}) - time()
@@ -141,8 +151,8 @@ groups:
       - alert: AlertmanagerClusterOutOfSync
         expr: >-
           alertmanager_cluster_members{job="alertmanager"}
-          < on (cluster, job) group_left () count by (cluster, job) (up{job="alertmanager"} == 1)
-          or count by (cluster, job) (count_values by (cluster, job) ("hash", alertmanager_config_hash{job="alertmanager"})) > 1
+          < on (cluster, namespace, job) group_left () count by (cluster, namespace, job) (up{job="alertmanager"} == 1)
+          or count by (cluster, namespace, job) (count_values by (cluster, namespace, job) ("hash", alertmanager_config_hash{job="alertmanager"})) > 1
         for: 1m
         labels: {severity: warning, component: alertmanager}
         annotations:
@@ -195,17 +205,18 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-sealed.md
 
       # Vault adds a `cluster` label to only some of its metrics, so the rule uses the label of the scrape target. Status 472 means
-      # the active node of a disaster recovery secondary. Status 474 means a standby node that cannot reach its leader.
+      # the active node of a disaster recovery secondary. Status 474 means a standby node that cannot reach its leader. On Kubernetes,
+      # each namespace has its own cluster.
       - alert: VaultNoLeader
         expr: >-
-          count by (cluster) (up{job="vault"} == 1)
-          unless on (cluster) (up{job="vault"} == 1 and on (job, instance) vault_core_active{job="vault"} == 1)
-          or count by (cluster) (probe_http_status_code{job="vault-health"} > 0)
-          unless on (cluster) (probe_http_status_code{job="vault-health"} == 200 or probe_http_status_code{job="vault-health"} == 472)
+          count by (cluster, namespace) (up{job="vault"} == 1)
+          unless on (cluster, namespace) (up{job="vault"} == 1 and on (job, instance) vault_core_active{job="vault"} == 1)
+          or count by (cluster, namespace) (probe_http_status_code{job="vault-health"} > 0)
+          unless on (cluster, namespace) (probe_http_status_code{job="vault-health"} == 200 or probe_http_status_code{job="vault-health"} == 472)
         for: 30s
         labels: {severity: critical, component: vault}
         annotations:
-          summary: "Vault{{ with $labels.cluster }} cluster {{ . }}{{ end }} has no leader."
+          summary: "Vault{{ with $labels.cluster }} cluster {{ . }}{{ end }}{{ with $labels.namespace }} in the namespace {{ . }}{{ end }} has no leader."
           description: >-
             {{ $value }} of its nodes answer, but none of them is active: quorum is lost, or no election succeeds. Vault
             serves no requests.
@@ -254,9 +265,9 @@ groups:
           up{job="fluent-bit"} == 0
           or absent(up{job="fluent-bit"})
           or rate(fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary|local"}[1m]) == 0
-          and on (job, instance) (sum by (job, instance) (rate(fluentbit_input_records_total{job="fluent-bit"}[1m]))
-          - (sum by (job, instance) (rate(fluentbit_filter_drop_records_total{job="fluent-bit"}[1m]))
-          or 0 * sum by (job, instance) (rate(fluentbit_input_records_total{job="fluent-bit"}[1m])))) > 0.01
+          and on (cluster, job, instance) (sum by (cluster, job, instance) (rate(fluentbit_input_records_total{job="fluent-bit"}[1m]))
+          - (sum by (cluster, job, instance) (rate(fluentbit_filter_drop_records_total{job="fluent-bit"}[1m]))
+          or 0 * sum by (cluster, job, instance) (rate(fluentbit_input_records_total{job="fluent-bit"}[1m])))) > 0.01
         for: 20s
         labels: {severity: critical, component: fluent_bit}
         annotations:
@@ -273,8 +284,8 @@ groups:
 
       - alert: LogPipelineOutputMissing
         expr: >-
-          up{job="fluent-bit"} == 1 unless on (job, instance)
-          count by (job, instance) (fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary"}) >= 2
+          up{job="fluent-bit"} == 1 unless on (cluster, job, instance)
+          count by (cluster, job, instance) (fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary"}) >= 2
         for: 1m
         labels: {severity: warning, component: fluent_bit}
         annotations:
@@ -320,6 +331,31 @@ groups:
             records on disk.{{ else }}No scrape target for Loki exists.{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-not-ready.md
 
+      - alert: CertificateNotReady
+        expr: certmanager_certificate_ready_status{condition!="True"} == 1
+        for: 1m
+        labels: {severity: warning, component: certificates}
+        annotations:
+          summary: Certificate {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} is not ready.
+          description: >-
+            cert-manager has not issued a valid certificate that matches this resource.{{ with $labels.issuer_name }} Its issuer is {{ . }}.{{ end }}
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-not-ready.md
+
+      # Without a certificate in the Secret, the expiry and renewal times are 0, and no other alert can fire. A new Certificate has
+      # 15 minutes for its first issuance. The match ignores `instance`, which changes when cert-manager restarts.
+      - alert: CertificateNotReady
+        expr: >-
+          certmanager_certificate_expiration_timestamp_seconds == 0
+          and on (cluster, namespace, exported_namespace, name) last_over_time(certmanager_certificate_expiration_timestamp_seconds[1h] offset 15m)
+        for: 1m
+        labels: {severity: critical, component: certificates}
+        annotations:
+          summary: Certificate {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} has no certificate in its Secret.
+          description: >-
+            The Secret is missing or invalid, and the issuer{{ with $labels.issuer_name }} {{ . }}{{ end }} has not replaced it. New pods that mount
+            the Secret cannot start or cannot serve TLS.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-not-ready.md
+
       # cert-manager reports the planned renewal time, or 0 if there is no certificate yet. For a file, only the lifetime is known.
       # Most tools renew when a third of the lifetime is left.
       - alert: CertificateRenewalFailing
@@ -336,7 +372,7 @@ groups:
         labels: {severity: critical, component: certificates}
         annotations:
           summary: >-
-            {{ if $labels.name }}Certificate {{ $labels.namespace }}/{{ $labels.name }} is not renewed.{{ else if
+            {{ if $labels.name }}Certificate {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} is not renewed.{{ else if
             $labels.filepath }}Certificate {{ $labels.filepath }} on {{ $labels.instance }} is not renewed.{{ else if
             $labels.secret_name }}Certificate {{ $labels.secret_key }} in the Secret {{ $labels.secret_namespace }}/{{
             $labels.secret_name }} is not renewed.{{ else }}SPIRE on
@@ -356,7 +392,8 @@ groups:
           summary: >-
             Certificate {{ or $labels.name $labels.filepath $labels.secret_name $labels.instance }} expires in {{ $value | humanizeDuration }}.
           description: >-
-            The certificate should have been renewed by now. {{ with or $labels.secret_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by
+            The certificate should have been renewed by now.
+            {{ with or $labels.secret_namespace $labels.exported_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by
             {{ $labels.job }} on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
 
@@ -369,7 +406,8 @@ groups:
             Certificate {{ or $labels.name $labels.filepath $labels.secret_name $labels.instance }} {{ if lt $value 0.0 }}has expired.{{ else
             }}expires in {{ $value | humanizeDuration }}.{{ end }}
           description: >-
-            The certificate should have been renewed by now. {{ with or $labels.secret_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by
+            The certificate should have been renewed by now.
+            {{ with or $labels.secret_namespace $labels.exported_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by
             {{ $labels.job }} on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
 
@@ -381,8 +419,9 @@ groups:
           summary: >-
             Certificate authority {{ or $labels.name $labels.filepath $labels.secret_name }} expires in {{ $value | humanizeDuration }}.
           description: >-
-            Distribute the new CA certificate to every trust store before the new CA signs its first certificate. Seen by {{
-            $labels.job }} on {{ $labels.instance }}.
+            Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
+            {{ with or $labels.secret_namespace $labels.exported_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by
+            {{ $labels.job }} on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
 
       # SPIRE's own CA is valid for a day, and is replaced hours before it expires.
@@ -395,6 +434,7 @@ groups:
             Certificate authority {{ or $labels.name $labels.filepath $labels.secret_name $labels.trust_domain_id }} {{ if lt $value 0.0 }}has
             expired.{{ else }}expires in {{ $value | humanizeDuration }}.{{ end }}
           description: >-
-            When this CA expires, every certificate that it signed becomes invalid. Seen by {{ $labels.job }} on {{ $labels.instance
-            }}.
+            When this CA expires, every certificate that it signed becomes invalid.
+            {{ with or $labels.secret_namespace $labels.exported_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by
+            {{ $labels.job }} on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md

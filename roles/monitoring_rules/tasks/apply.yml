@@ -3,4 +3,6 @@
 - name: Apply or remove the PrometheusRule
   kubernetes.core.k8s:
     definition: "{{ __monitoring_rules_manifest }}"
+    # Like kubectl apply, remove the labels that an earlier run added.
+    apply: true
     state: "{{ monitoring_rules_state }}"

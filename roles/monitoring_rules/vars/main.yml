@@ -109,7 +109,7 @@ __monitoring_rules_manifest:
   kind: PrometheusRule
   metadata:
     name: monitoring-health
-    namespace: "{{ monitoring_rules_kubernetes_namespace }}"
+    namespace: "{{ monitoring_rules_kubernetes_namespace | string }}"
     labels: "{{ monitoring_rules_kubernetes_labels }}"
   spec:
     groups: "{{ __monitoring_rules_enabled_groups | map('extract', __monitoring_rules_content) | map(attribute='groups') | flatten }}"

@@ -186,3 +186,19 @@ tests:
                 administrator replaced the baseline, assume that an intruder did.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-rebaselined.md
       - {eval_time: 125m, alertname: HostDetectionRebaselined}
+
+  - name: 'HostDetectionMissing: a host with the same address in another cluster does not hide the missing metrics'
+    interval: 1m
+    input_series:
+      - {series: 'up{job="node", cluster="b", instance="h"}', values: 1x16}
+      - {series: 'host_detection_last_run_timestamp_seconds{job="node", cluster="a", instance="h"}', values: 0+60x16}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: HostDetectionMissing
+        exp_alerts:
+          - exp_labels: {severity: critical, job: node, cluster: b, instance: h}
+            exp_annotations:
+              description: node_exporter is up but exposes no host detection metrics. Either host detection was never installed, its metrics file was
+                removed, or node_exporter does not read the metrics directory.
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-missing.md
+              summary: Host detection on h exposes no metrics.

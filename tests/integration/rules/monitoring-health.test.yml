@@ -1380,7 +1380,7 @@ tests:
                secret_name: site-tls, secret_key: ca.crt}
             exp_annotations:
               description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
-                Seen by x509-certificate-exporter on h.
+                Namespace web. Seen by x509-certificate-exporter on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority site-tls expires in 79d 23h 59m 30s.
           - exp_labels:
@@ -1388,14 +1388,14 @@ tests:
                secret_name: platform-ca, secret_key: tls.crt}
             exp_annotations:
               description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
-                Seen by x509-certificate-exporter on h.
+                Namespace pki. Seen by x509-certificate-exporter on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 59m 30s.
           - exp_labels:
               {severity: critical, component: certificates, job: x509-certificate-exporter, instance: h, secret_namespace: pki,
                secret_name: platform-ca, secret_key: tls.crt}
             exp_annotations:
-              description: When this CA expires, every certificate that it signed becomes invalid. Seen by x509-certificate-exporter on
+              description: When this CA expires, every certificate that it signed becomes invalid. Namespace pki. Seen by x509-certificate-exporter on
                 h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 59m 30s.
@@ -1528,12 +1528,12 @@ tests:
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, namespace: pki, name: platform-ca}
             exp_annotations:
               description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
-                Seen by cert-manager on cm.
+                Namespace pki. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 59m 30s.
           - exp_labels: {severity: critical, component: certificates, job: cert-manager, instance: cm, namespace: pki, name: platform-ca}
             exp_annotations:
-              description: When this CA expires, every certificate that it signed becomes invalid. Seen by cert-manager on cm.
+              description: When this CA expires, every certificate that it signed becomes invalid. Namespace pki. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 59m 30s.
       - eval_time: 150s
@@ -1548,12 +1548,12 @@ tests:
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, namespace: pki, name: platform-ca}
             exp_annotations:
               description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
-                Seen by cert-manager on cm.
+                Namespace pki. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 57m 30s.
           - exp_labels: {severity: critical, component: certificates, job: cert-manager, instance: cm, namespace: pki, name: platform-ca}
             exp_annotations:
-              description: When this CA expires, every certificate that it signed becomes invalid. Seen by cert-manager on cm.
+              description: When this CA expires, every certificate that it signed becomes invalid. Namespace pki. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 57m 30s.
           - exp_labels: {severity: critical, component: certificates, job: spire-server, instance: s, trust_domain_id: example.org}
@@ -1736,23 +1736,23 @@ tests:
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, cluster: x, namespace: b, name: web-ca}
             exp_annotations:
               description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
-                Seen by cert-manager on cm.
+                Namespace b. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority web-ca expires in 9d 0h 58m 20s.
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, cluster: y, namespace: a, name: web-ca}
             exp_annotations:
               description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
-                Seen by cert-manager on cm.
+                Namespace a. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority web-ca expires in 9d 0h 58m 20s.
           - exp_labels: {severity: critical, component: certificates, job: cert-manager, instance: cm, cluster: x, namespace: b, name: web-ca}
             exp_annotations:
-              description: When this CA expires, every certificate that it signed becomes invalid. Seen by cert-manager on cm.
+              description: When this CA expires, every certificate that it signed becomes invalid. Namespace b. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority web-ca expires in 9d 0h 58m 20s.
           - exp_labels: {severity: critical, component: certificates, job: cert-manager, instance: cm, cluster: y, namespace: a, name: web-ca}
             exp_annotations:
-              description: When this CA expires, every certificate that it signed becomes invalid. Seen by cert-manager on cm.
+              description: When this CA expires, every certificate that it signed becomes invalid. Namespace a. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority web-ca expires in 9d 0h 58m 20s.
 
@@ -1827,3 +1827,71 @@ tests:
                 was restarted or an operator sealed it.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-sealed.md
               summary: Vault on vault-1 is sealed.
+
+  - name: 'CertificateNotReady: a new Certificate is critical only after 15 minutes, and resolves when it is issued'
+    interval: 1m
+    input_series:
+      - {series: 'certmanager_certificate_expiration_timestamp_seconds{namespace="app", name="new"}', values: '0x17 9000000'}
+    alert_rule_test:
+      - {eval_time: 950s, alertname: CertificateNotReady}
+      - eval_time: 970s
+        alertname: CertificateNotReady
+        exp_alerts:
+          - exp_labels: {severity: critical, component: certificates, namespace: app, name: new}
+            exp_annotations:
+              description: The Secret is missing or invalid, and the issuer has not replaced it. New pods that mount the Secret cannot start or cannot
+                serve TLS.
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-not-ready.md
+              summary: Certificate app/new has no certificate in its Secret.
+      - {eval_time: 18m, alertname: CertificateNotReady}
+
+  - name: 'CertificateExpiring: keeps firing when the expired certificate makes the probe fail, until the certificate is renewed'
+    interval: 1m
+    input_series:
+      - {series: 'probe_ssl_earliest_cert_expiry{job="https", instance="a"}', values: 60 stale _x7 9000000}
+      - {series: 'probe_success{job="https", instance="a"}', values: 1 0x7 1}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: CertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, component: certificates, job: https, instance: a}
+            exp_annotations:
+              description: The certificate should have been renewed by now. Seen by https on a.
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              summary: Certificate a expires in -7m 0s.
+          - exp_labels: {severity: critical, component: certificates, job: https, instance: a}
+            exp_annotations:
+              description: The certificate should have been renewed by now. Seen by https on a.
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              summary: Certificate a has expired.
+      - {eval_time: 9m, alertname: CertificateExpiring}
+
+  - name: 'A healthy target in another namespace or cluster neither hides a fault nor causes an alert'
+    interval: 1m
+    input_series:
+      - {series: 'up{job="vault", namespace="a", instance="v1"}', values: 1x2}
+      - {series: 'vault_core_active{job="vault", namespace="a", instance="v1"}', values: 1x2}
+      - {series: 'up{job="vault", namespace="b", instance="v2"}', values: 1x2}
+      - {series: 'alertmanager_config_hash{job="alertmanager", namespace="a", instance="m1"}', values: 1x2}
+      - {series: 'alertmanager_config_hash{job="alertmanager", namespace="b", instance="m2"}', values: 2x2}
+      - {series: 'up{job="fluent-bit", cluster="b", instance="f"}', values: 1x2}
+      - {series: 'fluentbit_output_proc_records_total{job="fluent-bit", cluster="a", instance="f", name="primary"}', values: 1x2}
+      - {series: 'fluentbit_output_proc_records_total{job="fluent-bit", cluster="a", instance="f", name="secondary"}', values: 1x2}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: AlertmanagerClusterOutOfSync}
+      - eval_time: 2m
+        alertname: VaultNoLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, component: vault, namespace: b}
+            exp_annotations:
+              description: '1 of its nodes answer, but none of them is active: quorum is lost, or no election succeeds. Vault serves no requests.'
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-leader.md
+              summary: Vault in the namespace b has no leader.
+      - eval_time: 2m
+        alertname: LogPipelineOutputMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, cluster: b, instance: f}
+            exp_annotations:
+              description: Fluent Bit is running, but the output with the alias primary or secondary is missing.
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
+              summary: Fluent Bit on f does not ship every line to two backends.
