@@ -9,6 +9,8 @@
 #   alertmanager  see docs/guides/alert-routes.md.
 #   watchdog      see docs/guides/watchdog.md.
 # If your groups have other names, set monitoring_hosts, monitoring_alertmanager_hosts and monitoring_watchdog_hosts with -e.
+#
+# If monitoring_rules_kubernetes_manifest is set, the playbook also writes the rules as a PrometheusRule.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -20,7 +22,8 @@
       tags: always
       vars:
         __check_limit_allow_tags: true
-        __check_limit_any_host_in: ["{{ __monitoring_hosts | join(',') }}"]
+        __check_limit_any_host_in:
+          - "{{ 'localhost' if hostvars['localhost'].monitoring_rules_kubernetes_manifest | default('') else __monitoring_hosts | join(',') }}"
         __monitoring_hosts:
           - "{{ monitoring_alertmanager_hosts | default('alertmanager') }}"
           - "{{ monitoring_hosts | default('prometheus') }}"
@@ -54,3 +57,17 @@
   gather_facts: false
   roles:
     - role: custodes.security_dr.watchdog
+
+- name: Write the alerts for the Prometheus Operator
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars:
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  tasks:
+    - name: Write the Kubernetes manifest
+      ansible.builtin.include_role:
+        name: custodes.security_dr.monitoring_rules
+        tasks_from: kubernetes
+      when: hostvars['localhost'].monitoring_rules_kubernetes_manifest | default('') | length > 0

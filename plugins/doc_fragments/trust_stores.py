@@ -102,9 +102,4 @@ options:
           - Path of the C(certs.d) directory. Defaults to C(/etc/docker/certs.d) or C(/etc/containerd/certs.d).
           - If this option is not set, the module checks that C(config_path) of containerd names the default.
         type: path
-  external_bundle:
-    description:
-      - Current content of the external bundle (such as a ConfigMap) that you will replace with RV(bundle).
-    type: str
-    default: ""
 """

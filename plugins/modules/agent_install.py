@@ -45,6 +45,12 @@ options:
       - Whether to include bytecode for O(interpreter), which makes the agent start faster.
     type: bool
     default: true
+  snapshot_only:
+    description:
+      - Whether to build a compressed agent that has only C(custodes snapshot), and fits into a Kubernetes ConfigMap.
+      - This agent has no bytecode, and needs a writable temporary directory. Its bytes also depend on the zlib version.
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""
@@ -80,6 +86,7 @@ def main() -> None:
             "path": {"type": "path", "default": "/usr/local/bin/custodes"},
             "interpreter": {"type": "path"},
             "compiled": {"type": "bool", "default": True},
+            "snapshot_only": {"type": "bool", "default": False},
         },
         vault=False,
     )
@@ -88,7 +95,10 @@ def main() -> None:
         path = Path(module.params["path"])
         content, mode = zipapp.read_installed(path)
         interpreter = module.params["interpreter"] or zipapp.parse_interpreter(content) or "/usr/bin/python3"
-        new_content = zipapp.build(interpreter, compiled=module.params["compiled"])
+        if module.params["snapshot_only"]:
+            new_content = zipapp.build_for_pod(interpreter)
+        else:
+            new_content = zipapp.build(interpreter, compiled=module.params["compiled"])
         changed = content != new_content or mode != zipapp.MODE
         if changed and not module.check_mode:
             zipapp.write(path, new_content)

@@ -153,6 +153,11 @@ changed_files:
   type: list
   elements: str
   sample: [/etc/fluent-bit/custodes.yaml]
+config_map:
+  description: Content of the manifest in YAML, also in check mode.
+  returned: if O(manifest) is set and O(state=present)
+  type: str
+  sample: "apiVersion: v1\nkind: ConfigMap\n..."
 validated:
   description: Whether Fluent Bit validated the configuration. V(false) if Fluent Bit is not installed.
   returned: success

@@ -94,6 +94,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.paths im
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.validation import make_validation_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.text import shorten_output
 
 _MAX_BYTES = 16 * 1024 * 1024
 
@@ -161,7 +162,7 @@ def _validate(module: SecurityDrModule, data: bytes) -> None:
     finally:
         discard_tree(directory)
     if code != 0:
-        details = " ".join(output.replace(copy, path).split())[:2000]
+        details = shorten_output(output.replace(copy, path), 2000)
         raise FileError(
             f"Cannot write {path}: the check with {command[0]} failed with exit code {code}. The file was not "
             f"changed. Output: {details or '(none)'}"

@@ -13,6 +13,7 @@ import base64
 import copy
 import io
 import json
+from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -53,9 +54,13 @@ class Replay:
         self.updates: list[tuple[str, Any]] = []
         self.api = kubernetes_api.KubernetesApi("", self, lambda: None)
 
-    def ensure(self, *, check_mode: bool = False, renew: bool = True, names: str = "api") -> list[Outcome]:
+    def ensure(
+        self, *, check_mode: bool = False, renew: bool = True, force: bool = False, names: str = "api"
+    ) -> list[Outcome]:
         root = Bundle(RECORDED["new_root"].encode(), "new.pem")
-        manager = CertManager(self.api, root, 5, check_mode=check_mode, clock=lambda: self.now, sleep=self.advance)
+        manager = CertManager(
+            self.api, root, 5, force=force, check_mode=check_mode, clock=lambda: self.now, sleep=self.advance
+        )
         return manager.ensure([{"namespace": "app", "name": name} for name in names.split()], renew=renew)
 
     def advance(self, seconds: float) -> None:
@@ -251,3 +256,41 @@ def test_kubeconfig_that_is_not_a_path_is_not_quoted(ansible: Ansible) -> None:
     (result,) = ansible.run([task(MODULE, **options, kubeconfig={"users": [{"client-key-data": "c2VzYW1l"}]})])
     assert "is not the path of a file" in result["msg"]
     assert "c2VzYW1l" not in str(result)
+
+
+def without_each_status_field(name: str, kind: str) -> Iterator[Any]:
+    """Yield a state for each field of an object's status and conditions, with that field absent and with it null."""
+
+    def list_holders(current: Any) -> list[Any]:
+        resource = current[kind][-1] if kind == "requests" else current[kind]
+        return [resource, resource["status"], *resource["status"]["conditions"]]
+
+    for number, holder in enumerate(list_holders(state(name))):
+        for key in holder if number else ["status"]:
+            absent, null = state(name), state(name)
+            del list_holders(absent)[number][key]
+            list_holders(null)[number][key] = None
+            yield from (absent, null)
+
+
+@pytest.mark.parametrize("kind", ["certificate", "issuer", "requests"])
+def test_absent_status_fields_never_change_the_verdict_on_a_secret(kind: str) -> None:
+    """One case is a Certificate that has a revision but no conditions."""
+    for current in without_each_status_field("old", kind):
+        assert "does not verify" in Replay(current).ensure(renew=False)[0].problem
+        (result,) = Replay(current, state("renewed")).ensure()
+        assert (result.renewed and not result.problem) or (kind == "issuer" and "Not renewed" in result.problem)
+    for current in without_each_status_field("renewed", kind):
+        assert Replay(state("old"), current).ensure()[0].problem == ""
+    for current in without_each_status_field("failed", kind):
+        assert Replay(state("old"), current).ensure()[0].problem
+
+
+def test_forced_renewal_waits_for_the_issuer_and_separates_its_failures_from_other_errors() -> None:
+    broken = {**state("renewed"), "issuer": RECORDED["broken_issuer"]}
+    (result,) = Replay(broken, state("renewed")).ensure(force=True)
+    assert (result.renewed, result.problem) == (True, "")
+    for server in (Replay(broken), Replay(issuing("renewed")), Replay(state("renewed"), state("failed"))):
+        assert server.ensure(force=True)[0].issuance_failed
+    (result,) = Replay(state("renewed"), refusals=(403,)).ensure(force=True)
+    assert ("403" in result.problem, result.issuance_failed) == (True, False)

@@ -19,7 +19,8 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority import NewRoot
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.vault_pki import VaultPki
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from cryptography import x509
 from lab import Lab
 from lab.endpoint import TlsServer, connect, keep_connecting

@@ -22,7 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.erro
     SnapshotError,
     SnapshotMismatchError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultUnreachableError
 from integration.run_ansible import Ansible, task
 from lab import Lab

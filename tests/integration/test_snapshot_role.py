@@ -274,14 +274,13 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     assert pod_config == {**site.config(), "metrics_file": None, "only_on_leader": False}
     agent = base64.b64decode(config["binaryData"]["custodes"])
     host_agent = base64.b64decode(site.run("base64", "/usr/local/bin/custodes"))
-    # The agent on the host also has bytecode for its Python.
-    sources = {name: code for name, code in members(host_agent).items() if not name.endswith(".pyc")}
-    assert members(agent) == sources
+    # The agent on the host also has bytecode and the other commands.
+    sources = members(members(agent)["custodes.zip"])
+    assert {name for name, _code in sources.items() - members(host_agent).items()} == {"custodes/agent/pod.py"}
     pod = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     (container,) = pod["containers"]
     assert {mount["name"] for mount in container["volumeMounts"]} == {volume["name"] for volume in pod["volumes"]}
-    # Kubernetes applies the limit to the decoded bytes.
-    assert len(agent) + len(config["data"]["snapshot.json"]) < 2**20, "larger than the limit of a ConfigMap"
+    assert len(json.dumps(config)) < 2**18, "larger than the annotation that kubectl apply creates"
 
 
 def test_timer_takes_the_next_snapshot(site: Site) -> None:

@@ -19,7 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotCorruptError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import cluster as cluster_utils
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import errors, health
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.archives import write_archive

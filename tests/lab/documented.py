@@ -46,6 +46,7 @@ UNCHECKED = {
     **dict.fromkeys(("cd", "export", "source"), "shell builtin"),
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
     "git": "it needs the repository's public address",
+    "helm": "its options depend on the chart",
     "kubectl": "its options depend on the cluster",
     ".venv/bin/pytest": "it is part of the project's environment",
     "make": "the Makefile's targets are this project's own tests",

@@ -19,7 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs import b
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import origin
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import Bucket
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from unit.notify.deliveries import World
 from unit.test_untrusted import check_heartbeat
 

@@ -26,7 +26,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.text import escape_result
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.endpoints import Endpoint, fetch_peer_chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import cluster
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from OpenSSL import SSL
 from unit.quorum import test_preflight as quorum

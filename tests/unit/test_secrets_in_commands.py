@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signatu
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.node import EphemeralNode
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import find_inline_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import describe_proxy
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import hide_in_server_error

@@ -15,7 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.errors import
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import deadline
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import _check_kms
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 
 TIMEOUT = 5
 """Long enough that no single read times out on a busy machine."""

@@ -21,6 +21,7 @@ import subprocess
 import zipfile
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
+from types import ModuleType
 from typing import Optional
 
 from ..host.files import FileError, explain, new_file
@@ -29,13 +30,24 @@ from ..host.untrusted import load_json
 
 # This import makes Ansible send the CLI and all its dependencies to the host with every module that imports
 # this file.
-from . import cli
+from . import cli, pod
 
 PACKAGE = "custodes"
 MODE = 0o755
 EPOCH = (1980, 1, 1, 0, 0, 0)
 """Earliest time that a zip file can store. The fixed time makes the build reproducible."""
 MAIN = f"from {PACKAGE}.agent.cli import run\n\nrun()\n"
+# zipimport cannot import from a nested archive, so the agent for pods unpacks its code first.
+_POD_MAIN = f"""import sys, tempfile
+
+with tempfile.NamedTemporaryFile(prefix="{PACKAGE}-", suffix=".zip") as file:
+    file.write(__loader__.get_data("{PACKAGE}.zip"))
+    file.flush()
+    sys.path.insert(0, file.name)
+    from {PACKAGE}.agent.pod import main
+
+    sys.exit(main(sys.argv[1:]))
+"""
 
 FileReader = Callable[[str], bytes]
 
@@ -63,10 +75,10 @@ def read_package_file(path: str) -> bytes:
     return data
 
 
-def collect_sources(read: FileReader = read_package_file) -> dict[str, bytes]:
-    """Return the CLI module and its imports from this package, by path. A package's path is its __init__.py."""
+def collect_sources(read: FileReader = read_package_file, entry: ModuleType = cli) -> dict[str, bytes]:
+    """Return the entry module and its imports from this package, by path. A package's path is its __init__.py."""
     files: dict[str, bytes] = {}
-    pending_modules = {tuple(cli.__name__.split(".")[-2:])}
+    pending_modules = {tuple(entry.__name__.split(".")[-2:])}
     while pending_modules:
         name = pending_modules.pop()
         for path in ("/".join(name) + ".py", "/".join((*name, "__init__.py"))):
@@ -115,26 +127,45 @@ def build(interpreter: str, read: FileReader = read_package_file, *, compiled: b
 
     Raises FileError if the interpreter path is not valid in a shebang line.
     """
+    shebang = _make_shebang(interpreter)
+    files = {"__main__.py": MAIN.encode(), **_package_sources(read, cli)}
+    if compiled:
+        files.update(compile_bytecode(interpreter, files))
+    # The files are not compressed, because different zlib versions would produce different bytes.
+    return _pack(files, shebang)
+
+
+def build_for_pod(interpreter: str) -> bytes:
+    """Build a compressed executable file that has only the snapshot command. Raises FileError, like build().
+
+    `kubectl apply` copies a ConfigMap into an annotation, which is limited to 256 KiB. Compressing the sources as one
+    nested archive saves a quarter of the size, compared to compressing each file.
+    """
+    files = {"__main__.py": _POD_MAIN.encode(), f"{PACKAGE}.zip": _pack(_package_sources(read_package_file, pod))}
+    return _pack(files, _make_shebang(interpreter), zipfile.ZIP_DEFLATED)
+
+
+def _make_shebang(interpreter: str) -> bytes:
     if not interpreter.startswith("/") or len(interpreter.split()) != 1:
         raise FileError(
             f"'{interpreter}' cannot start the agent. Use the absolute path of a Python interpreter, without spaces."
         )
+    return f"#!{interpreter} -IS\n".encode()
+
+
+def _pack(files: Mapping[str, bytes], prefix: bytes = b"", compression: int = zipfile.ZIP_STORED) -> bytes:
     buffer = io.BytesIO()
-    buffer.write(f"#!{interpreter} -IS\n".encode())
-    # The files are not compressed, because different zlib versions would produce different bytes.
-    files = {"__main__.py": MAIN.encode(), **_package_sources(read)}
-    if compiled:
-        files.update(compile_bytecode(interpreter, files))
-    with zipfile.ZipFile(buffer, "a", zipfile.ZIP_STORED) as archive:
+    buffer.write(prefix)
+    with zipfile.ZipFile(buffer, "a") as archive:
         for path, code in sorted(files.items()):
             entry = zipfile.ZipInfo(path, EPOCH)
             entry.external_attr = 0o644 << 16
-            archive.writestr(entry, code)
+            archive.writestr(entry, code, compression)
     return buffer.getvalue()
 
 
-def _package_sources(read: FileReader) -> dict[str, bytes]:
-    return {f"{PACKAGE}/{path}": code for path, code in collect_sources(read).items()}
+def _package_sources(read: FileReader, entry: ModuleType) -> dict[str, bytes]:
+    return {f"{PACKAGE}/{path}": code for path, code in collect_sources(read, entry).items()}
 
 
 def compile_bytecode(interpreter: str, files: Mapping[str, bytes]) -> dict[str, bytes]:

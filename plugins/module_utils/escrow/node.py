@@ -23,7 +23,8 @@ from typing import Any, Optional
 from ..host.directories import Directory, open_directory
 from ..host.files import FileError, explain, new_file
 from ..host.paths import discard_tree, make_directory, make_temporary_directory, open_file, remove_tree
-from ..vault.client import Connection, VaultClient
+from ..vault.client import VaultClient
+from ..vault.connection import Connection
 from ..vault.errors import VaultError, VaultUnreachableError
 from ..vault.health import read_health
 from ..vault.server_log import find_cause, hide_in_server_error

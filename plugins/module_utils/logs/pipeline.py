@@ -66,7 +66,8 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
     if not check_mode and (changes or restart):
         installation.uninstall(changes) if absent else installation.install(changes)
     warnings = preflight.warnings(options.get("outputs", {}))
-    result = {"changed": bool(changes) or restart, "validated": validated, "restarted": restart}
+    result: dict[str, Any] = {"changed": bool(changes) or restart, "validated": validated, "restarted": restart}
+    result.update({"config_map": files[0].content} if manifest and not absent else {})
     return {**_describe_changes(changes), **result, "warnings": warnings}
 
 

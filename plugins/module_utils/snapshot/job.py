@@ -22,7 +22,8 @@ from ..host import textfile
 from ..host.files import FileError
 from ..host.run_lock import BusyError, locked
 from ..vault import auth
-from ..vault.client import Connection, VaultClient
+from ..vault.client import VaultClient
+from ..vault.connection import Connection
 from ..vault.errors import VaultConfigError
 from ..vault.products import replication_problem
 from ..vault.survey import Survey

@@ -88,6 +88,8 @@ def write_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mappi
     for option, name in (("  ca_cert", STORE_CA), ("vault_recovery_ca_cert", VAULT_CA)):
         if certificates[name]:
             lines.append(f"{option}: \"{{{{ lookup('ansible.builtin.env', 'PWD') }}}}/{name}\"")
+    if vault.get("tls_server_name"):
+        lines.append(f"vault_recovery_tls_server_name: {_format_yaml(vault['tls_server_name'])}")
     variables = VARIABLES.format(url=json.dumps(vault["url"]), source="\n".join(lines))
     try:
         files = {name: read_regular(path, MAX_BUNDLE_BYTES) for name, path in certificates.items() if path}

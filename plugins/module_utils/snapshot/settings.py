@@ -12,13 +12,18 @@ from typing import Any
 
 from ..errors import ConfigError
 from ..vault.approle import check_role_path
-from ..vault.client import Connection
+from ..vault.connection import Connection
 from ..vault.products import read_variable
 from .backup import Destination
 from .retention import Retention
 from .stores import open_store
 
-_ENVIRONMENT_FALLBACKS = {"url": "ADDR", "ca_cert": "CACERT", "namespace": "NAMESPACE"}
+_ENVIRONMENT_FALLBACKS = {
+    "url": "ADDR",
+    "ca_cert": "CACERT",
+    "namespace": "NAMESPACE",
+    "tls_server_name": "TLS_SERVER_NAME",
+}
 _NUMERIC_OPTIONS = {
     "first_byte_timeout": (600.0, 0.0),
     "max_key_loss_percent": (50.0, 0.0),

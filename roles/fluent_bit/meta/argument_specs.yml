@@ -105,6 +105,6 @@ argument_specs:
         type: str
         default: ""
       fluent_bit_manifest_apply:
-        description: Whether to also apply the ConfigMap from the controller, using C(kubernetes.core).
+        description: Whether to also apply the ConfigMap from the controller, using C(kubernetes.core). Check mode then compares it with the cluster.
         type: bool
         default: false

@@ -2,12 +2,14 @@
 # This file is separate because only these tasks need the kubernetes.core collection.
 - name: Apply the ConfigMap
   kubernetes.core.k8s:
-    src: "{{ __fluent_bit_manifest }}"
+    # In check mode, the file is missing or outdated.
+    definition: "{{ __fluent_bit_rendered.config_map | from_yaml }}"
+    # Like kubectl apply, remove the keys that an earlier run added.
+    apply: true
   delegate_to: localhost
   become: false
   run_once: true
-  # In check mode, the manifest may not exist.
-  when: fluent_bit_state == 'present' and not ansible_check_mode
+  when: fluent_bit_state == 'present'
 
 - name: Remove the ConfigMap
   kubernetes.core.k8s:

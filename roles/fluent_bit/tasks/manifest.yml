@@ -15,6 +15,7 @@
     binary: "{{ fluent_bit_binary }}"
     manifest: "{{ __fluent_bit_manifest }}"
     state: "{{ fluent_bit_state }}"
+  register: __fluent_bit_rendered
   delegate_to: localhost
   become: false
   run_once: true

@@ -19,7 +19,7 @@ groups:
       # This rule therefore expects the metrics on every host that runs node_exporter. Replace "node" with the name of
       # your job, and exclude the hosts that do not run host detection.
       - alert: HostDetectionMissing
-        expr: up{job="node"} == 1 unless on (instance) host_detection_last_run_timestamp_seconds
+        expr: up{job="node"} == 1 unless on (cluster, instance) host_detection_last_run_timestamp_seconds
         for: 15m
         labels:
           severity: critical

@@ -48,7 +48,7 @@
     new_secret_id: "{{ __vault_snapshot_creates_approle }}"
     current_secret_id: "{{ __vault_snapshot_previous_secret_id | default(omit, true) }}"
   module_defaults:
-    group/custodes.security_dr.vault: "{{ {'url': vault_snapshot_vault.url} | combine(vault_snapshot_admin) }}"
+    group/custodes.security_dr.vault: "{{ __vault_snapshot_admin_options }}"
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   delegate_to: localhost
@@ -113,7 +113,7 @@
     secret_id_ttl: "{{ vault_snapshot_secret_id_ttl }}"
     current_secret_id: "{{ __vault_snapshot_access.secret_id }}"
   module_defaults:
-    group/custodes.security_dr.vault: "{{ {'url': vault_snapshot_vault.url} | combine(vault_snapshot_admin) }}"
+    group/custodes.security_dr.vault: "{{ __vault_snapshot_admin_options }}"
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   delegate_to: localhost

@@ -1,5 +1,5 @@
 ---
-# These tasks run on the controller. The CronJob runs the same agent as the hosts.
+# These tasks run on the controller. The CronJob runs the same snapshot code as the hosts.
 - name: Fail if no image is set
   ansible.builtin.fail:
     msg: >-
@@ -31,8 +31,7 @@
       custodes.security_dr.agent_install:
         path: "{{ __vault_snapshot_build_directory.path }}/custodes"
         interpreter: /usr/bin/python3
-        # Leave out the bytecode, because the image may have a different Python version, and a ConfigMap is limited to 1 MiB.
-        compiled: false
+        snapshot_only: true
       changed_when: false
       check_mode: false
       diff: false

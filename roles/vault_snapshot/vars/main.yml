@@ -21,6 +21,10 @@ __vault_snapshot_approle_options:
   mount_point: "{{ vault_snapshot_approle_mount }}"
   role_id: "{{ (__vault_snapshot_access | default({})).role_id | default('', true) }}"
   secret_id_credential: vault-secret-id
+# Without its own URL, the administrator uses the agent's URL and the server name for that URL.
+__vault_snapshot_admin_options: >-
+  {{ vault_snapshot_admin if vault_snapshot_admin.url is defined else
+  vault_snapshot_vault | dict2items | selectattr('key', 'in', ['url', 'tls_server_name']) | items2dict | combine(vault_snapshot_admin) }}
 __vault_snapshot_previous_secret_id: "{{ __vault_snapshot_current_secret_id.content | default('') | b64decode | trim }}"
 __vault_snapshot_secret_id_cidrs: "{{ __vault_snapshot_own_address.stdout_lines | default([]) | select | list }}"
 # The service does not get the proxy variables of Ansible's session, so the login check must not use them either.

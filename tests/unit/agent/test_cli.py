@@ -168,3 +168,11 @@ def test_recovery_kit_has_the_bucket_and_the_certificates(agent: Agent, tmp_path
 
 def test_recovery_kit_warns_if_all_snapshots_are_on_the_backup_host(agent: Agent, tmp_path: Path) -> None:
     assert "Warning: The backup has no bucket" in agent("--recovery-kit", str(tmp_path / "kit"))[1]
+
+
+def test_recovery_kit_has_the_tls_server_name(agent: Agent, tmp_path: Path) -> None:
+    vault = {"url": "https://192.0.2.1:8200", "tls_server_name": "vault.example.com"}
+    agent.write(vault=vault, destinations=[{"type": "filesystem", "path": "/backups"}], state_directory="/state")
+    agent("--recovery-kit", str(tmp_path / "kit"))
+    variables = yaml.safe_load((tmp_path / "kit" / "recovery.yml").read_text())
+    assert variables["vault_recovery_tls_server_name"] == "vault.example.com"

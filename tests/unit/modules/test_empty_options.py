@@ -63,6 +63,7 @@ GUARDED_OPTIONS = {
     ("vault_recovery", "name"),
     ("vault_recovery", "token"),
     ("dr_drill", "path"),
+    ("dr_drill", "root"),
     ("monitoring_rules", "path"),
     # The role replaces an empty value with default(..., true).
     ("dr_drill", "name"),

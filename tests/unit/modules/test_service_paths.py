@@ -164,7 +164,7 @@ def test_file_keeps_its_owner_and_can_be_emptied_and_removed(attacker: Attacker,
 
 def test_invalid_content_is_not_written(tmp_path: Path, file: Runner) -> None:
     path = tmp_path / "file"
-    message = file.fails(path=str(path), validate=["sh", "-c", 'cat "$0"; exit 3'])["msg"]
+    message = file.fails(path=str(path), validate=["sh", "-c", 'seq 2000; cat "$0"; exit 3'])["msg"]
     assert "exit code 3" in message
     assert "new text" in message
     assert "not Base64" in file.fails(path=str(path), content="plain text")["msg"]

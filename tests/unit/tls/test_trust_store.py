@@ -383,13 +383,6 @@ class TestExpired:
             fingerprint(NEW),
         ]
 
-    def test_external_bundle(self, host: Host) -> None:
-        with pytest.raises(TlsError, match="not added to external_bundle"):
-            host.store(
-                make_root("x", EXPIRED), make_root("new", NEW), manage_system=False, external_bundle=NEW.pem.decode()
-            ).plan()
-        host.store(make_root("x", EXPIRED), manage_system=False, external_bundle=EXPIRED.pem.decode()).plan()
-
     def test_keystore(self, tmp_path: Path) -> None:
         (tmp_path / "password").write_text("changeit\n")
         keystore = Keystore(str(tmp_path / "trust.p12"), str(tmp_path / "password"), Keytool().run)
@@ -459,15 +452,6 @@ class TestBundles:
         store.apply(store.plan([BundleFile(str(tmp_path / "app.pem"))]))
         assert host.commands_run == []
         assert fingerprint(OLD) not in host.trusted_fingerprints
-
-    def test_external_bundle(self, host: Host) -> None:
-        external = OLD.pem.decode()
-        assert [
-            root.name
-            for root in host.store(make_root("x", OLD, "absent"), external_bundle=external).plan().roots_to_remove
-        ] == ["x"]
-        with pytest.raises(TlsError, match="external_bundle has a certificate that would be removed"):
-            host.store(make_root("new", NEW), external_bundle=external).plan()
 
     @pytest.mark.parametrize(("mode", "expected"), [("0640", 0o640), ("640", 0o640), (0o640, 0o640)])
     def test_permissions(self, mode: Any, expected: int) -> None:

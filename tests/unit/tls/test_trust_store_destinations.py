@@ -97,7 +97,6 @@ def test_foreign_content_is_neither_replaced_nor_shown(module: Runner, tmp_path:
         path.unlink()
     assert SECRET.decode() not in module.output
     assert OLD.key_pem.splitlines()[1].decode() not in module.output
-    assert "Cannot replace" in module.fails(external_bundle=FOREIGN[kind].decode("latin-1"))["msg"]
 
 
 def test_comments_and_descriptions_are_replaced(module: Runner, tmp_path: Path) -> None:

@@ -1,0 +1,27 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The command-line interface of the agent in a pod. It has only ``custodes snapshot``, to fit into a ConfigMap."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Sequence
+
+from ..errors import ConfigError
+from .snapshot import Snapshot
+
+
+def main(argv: Sequence[str]) -> int:
+    """Run the snapshot command. Return the same exit codes as cli.main()."""
+    import argparse  # noqa: PLC0415 - zipapp.py imports this file, and does not need argparse
+
+    parser = argparse.ArgumentParser(prog="custodes", description=Snapshot.__doc__)
+    parser.add_argument("command", choices=[Snapshot.name])
+    Snapshot.add_arguments(parser)
+    try:
+        return Snapshot.run(parser.parse_args(argv), os.environ, sys.stdout)
+    except ConfigError as error:
+        sys.stderr.write(f"custodes {Snapshot.name}: {error}\n")
+        return 2

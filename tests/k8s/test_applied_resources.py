@@ -1,0 +1,124 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The ConfigMap of fluent_bit and the PrometheusRule, applied with the examples of the guides and with our Roles.
+
+Fluent Bit and the Prometheus Operator do not run. The definition of the PrometheusRule accepts any fields.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from typing import Any
+
+import yaml
+from lab.kubernetes import Kubernetes
+from lab.playbook import FEWER_FORKS, ROOT, Finished, Playbook
+
+RBAC = ROOT / "manifests" / "rbac"
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+
+
+def read_example(guide: str, heading: str = "Kubernetes") -> tuple[dict[str, Any], str]:
+    """Return the variables and the playbook of a section of a guide."""
+    section = (ROOT / "docs" / "guides" / guide).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    variables = yaml.safe_load(section.split("```yaml\n")[1].split("```")[0])
+    return variables, re.findall(r"ansible-playbook (custodes\.\S+)", section)[0]
+
+
+def log_in(kubernetes: Kubernetes, namespace: str, account: str, *manifests: str) -> dict[str, str]:
+    """Return the environment for a new account that has only the Roles in these manifests."""
+    roles = [yaml.safe_load((RBAC / manifest).read_text()) for manifest in manifests]
+    kubeconfig = kubernetes.write_kubeconfig(account, kubernetes.create_account(namespace, account, roles))
+    return {**FEWER_FORKS, **kubernetes.environment, "KUBECONFIG": str(kubeconfig)}
+
+
+def count_changes(result: Finished) -> int:
+    assert result.rc == 0, result.output
+    return sum(map(int, re.findall(r"changed=(\d+)", result.output)))
+
+
+def assert_kubectl_applies(kubernetes: Kubernetes, manifest: Path) -> None:
+    """Check that kubectl reads the same values as Ansible, and that half of the annotation limit is unused."""
+    applied = json.loads(kubernetes.kubectl("apply", "-f", str(manifest), "-o", "json"))
+    annotation = applied["metadata"]["annotations"][LAST_APPLIED]
+    expected = yaml.safe_load(manifest.read_text())
+    assert json.loads(annotation) == {**expected, "metadata": {**expected["metadata"], "annotations": {}}}
+    assert len(annotation) < 2**17
+
+
+def test_config_map_of_fluent_bit(kubernetes: Kubernetes, tmp_path: Path) -> None:
+    variables, name = read_example("log-pipeline.md")
+    manifest, path = tmp_path / "manifest.yml", "/api/v1/namespaces/logging/configmaps/fluent-bit-config"
+    variables["fluent_bit_manifest"] = str(manifest)
+    kubernetes.send("POST", "/api/v1/namespaces", {"metadata": {"name": "logging"}})
+    refused = Playbook(variables, tmp_path / "run", None, name, log_in(kubernetes, "logging", "no-logs")).run("--check")
+    assert refused.rc != 0
+    assert 'cannot get resource "configmaps"' in refused.flat_output.replace("\\", "")
+
+    playbook = Playbook(
+        variables, tmp_path / "run", None, name, log_in(kubernetes, "logging", "logs", "fluent-bit.yml")
+    )
+    assert count_changes(playbook.run("--check")) == 2
+    assert not manifest.exists()
+    assert not kubernetes.send("GET", path).ok
+    assert count_changes(playbook.run()) == 2
+    data = kubernetes.request("GET", path)["data"]
+    assert data == yaml.safe_load(manifest.read_text())["data"]
+    assert count_changes(playbook.run("--check")) == 0
+
+    kubernetes.request("PATCH", path, {"data": {"fluent-bit.yaml": "edited by hand"}})
+    drift = playbook.run("--check", "--diff")
+    assert count_changes(drift) == 1
+    assert "edited by hand" in drift.output
+    assert kubernetes.request("GET", path)["data"] != data
+    assert [count_changes(playbook.run()) for _run in range(2)] == [1, 0]
+    assert kubernetes.request("GET", path)["data"] == data
+
+    assert count_changes(playbook.run(fluent_bit_format="classic")) == 2
+    assert "fluent-bit.yaml" not in kubernetes.request("GET", path)["data"]
+    assert_kubectl_applies(kubernetes, manifest)
+    assert [count_changes(playbook.run(fluent_bit_state="absent")) for _run in range(2)] == [2, 0]
+    assert not kubernetes.send("GET", path).ok
+
+
+def test_prometheus_rule(kubernetes: Kubernetes, namespace: str, tmp_path: Path) -> None:
+    variables, name = read_example("monitoring.md")
+    manifest = tmp_path / "manifest.yml"
+    variables.update(
+        monitoring_rules_kubernetes_manifest=str(manifest), monitoring_rules_kubernetes_namespace=namespace
+    )
+    path = f"/apis/monitoring.coreos.com/v1/namespaces/{namespace}/prometheusrules/monitoring-health"
+    environment = log_in(kubernetes, namespace, "rules", "monitoring-rules.yml")
+    playbook = Playbook(variables, tmp_path / "run", None, name, environment)
+    kubernetes.kubectl("delete", "--ignore-not-found", "crd/prometheusrules.monitoring.coreos.com")
+    refused = playbook.run()
+    assert refused.rc != 0
+    assert "Failed to find exact match for monitoring.coreos.com/v1.PrometheusRule" in refused.flat_output
+
+    kubernetes.define("monitoring.coreos.com/v1", "PrometheusRule", "prometheusrules")
+    assert [count_changes(playbook.run()) for _run in range(2)] == [1, 0]
+    spec = kubernetes.request("GET", path)["spec"]
+    assert spec == yaml.safe_load(manifest.read_text())["spec"]
+
+    kubernetes.request("PATCH", path, {"spec": {"groups": spec["groups"][1:]}})
+    assert count_changes(playbook.run("--check")) == 1
+    assert kubernetes.request("GET", path)["spec"] != spec
+    # Without quotes, kubectl reads these values as a boolean and as a number.
+    labels = {"enabled": "y", "commit": "12e3"}
+    assert count_changes(playbook.run(monitoring_rules_kubernetes_labels=labels)) == 2
+    repaired = kubernetes.request("GET", path)
+    assert (repaired["spec"], repaired["metadata"]["labels"]) == (spec, labels)
+    assert_kubectl_applies(kubernetes, manifest)
+
+    assert [count_changes(playbook.run(monitoring_rules_state="absent")) for _run in range(2)] == [2, 0]
+    assert not kubernetes.send("GET", path).ok
+
+
+def test_kustomization_creates_every_role(kubernetes: Kubernetes, namespace: str) -> None:
+    files = [file for file in RBAC.iterdir() if file.name != "kustomization.yml"]
+    names = {role["metadata"]["name"] for file in files for role in yaml.safe_load_all(file.read_text())}
+    created = kubernetes.kubectl("-n", namespace, "apply", "-k", str(RBAC), "-o", "name")
+    assert {line.split("/")[1] for line in created.split()} == names

@@ -1,0 +1,38 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The agent for pods runs, and fits into a ConfigMap that `kubectl apply` accepts."""
+
+from __future__ import annotations
+
+import base64
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+
+ANNOTATION_LIMIT = 262_144
+ROOM_FOR_CONFIGURATION = 32_768
+
+
+@pytest.fixture(scope="module")
+def content() -> bytes:
+    return zipapp.build_for_pod(sys.executable)
+
+
+def test_fits_into_the_annotation_of_kubectl_apply(content: bytes) -> None:
+    assert len(base64.b64encode(content)) < ANNOTATION_LIMIT - ROOM_FOR_CONFIGURATION
+
+
+def test_runs_the_snapshot_command_and_leaves_no_file(content: bytes, tmp_path: Path) -> None:
+    agent, config = tmp_path / "custodes", tmp_path / "snapshot.json"
+    agent.write_bytes(content)
+    config.write_text(json.dumps({"unknown": 1}))
+    command = [sys.executable, "-I", str(agent), "snapshot", "--check-config", "--config", str(config)]
+    result = subprocess.run(command, env={"TMPDIR": str(tmp_path)}, capture_output=True, text=True, check=False)
+    assert result.returncode == 2
+    assert result.stderr.startswith(f"custodes snapshot: {config}: Unknown configuration option 'unknown'.")
+    assert set(tmp_path.iterdir()) == {agent, config}
