@@ -156,10 +156,17 @@ class Node:
         with suppress(LabError):
             containers = run(*self._ctr, "--timeout=5s", "containers", "list", "--quiet").split()
         self.server.kill()
-        for name in containers:
-            for group in Path("/sys/fs/cgroup").glob(f"*/k8s.io/{name}"):
-                wait_for(f"{group} is empty", lambda group=group: not (group / "cgroup.procs").read_text())  # type: ignore[misc]
-                group.rmdir()
+        root = Path("/sys/fs/cgroup")
+        groups = [parent / name for parent in (root / "k8s.io", *root.glob("*/k8s.io")) for name in containers]
+
+        def remove_groups() -> bool:
+            for group in groups:
+                # A group is busy until the kernel has ended its processes.
+                with suppress(OSError):
+                    group.rmdir()
+            return not any(group.exists() for group in groups)
+
+        wait_for("the processes of the pods have ended", remove_groups)
 
     def import_programs(self, name: str, programs: Mapping[str, Path]) -> None:
         """Create an image with BusyBox, like Alpine Linux, and with these programs in /bin, unless it exists."""

@@ -304,9 +304,9 @@ def _describe_lost_mismatch(
     )
     return (
         f"vault_quorum_lost must name exactly the lost nodes. Unresponsive or empty nodes: "
-        f"{', '.join(unresponsive) or 'none'}. In vault_quorum_lost: {declared}.{missing_host_hint} Nothing was changed. "
-        "The recovery discards all writes that the survivors have not received. If the nodes are permanently lost, "
-        "list them in vault_quorum_lost."
+        f"{', '.join(unresponsive) or 'none'}. In vault_quorum_lost: {declared}.{missing_host_hint} "
+        "Nothing was changed. The recovery discards all writes that the survivors have not received. If the nodes are "
+        "permanently lost, list them in vault_quorum_lost."
     )
 
 
