@@ -43,11 +43,12 @@ options:
   wait_for:
     description:
       - Condition for the restart of the next pod.
+      - With V(serving), every pod serves requests and reports the same leader, also before the first restart.
+      - With V(unsealed), the new pod is unsealed. After a restore, it may reach the other pods only when those have
+        restarted.
+      - With V(reachable), the new pod responds. The module does not unseal it.
     type: str
-    choices:
-      serving: Every pod serves requests and reports the same leader. This must also be true before the first restart.
-      unsealed: The new pod is unsealed. After a restore, it may reach the other pods only when those have restarted.
-      reachable: The new pod responds. The module does not unseal it.
+    choices: [serving, unsealed, reachable]
     default: serving
   wait_timeout:
     description:

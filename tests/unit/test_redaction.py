@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import
 from ansible_collections.custodes.security_dr.plugins.module_utils import redaction
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import DesiredState
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.errors import ServiceError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault, fault_commands
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from unit.planted_secrets import SECRET
 from unit.test_secrets_stay_hidden import run
@@ -206,7 +206,7 @@ def test_a_vault_token_is_recognized_under_any_name() -> None:
 
 
 def test_shortened_output_of_a_command_keeps_no_part_of_a_secret() -> None:
-    message = fault._describe_failure(["tool", "--password", SECRET], 1, f"{'.' * 285} {SECRET}")
+    message = fault_commands.describe_failure(["tool", "--password", SECRET], 1, f"{'.' * 320} {SECRET} {'.' * 2000}")
     assert SECRET[:8] not in message.partition("failed with status")[2]
 
 

@@ -20,7 +20,7 @@
 
 - name: Search the logs from the controller if the nodes are not in the inventory
   custodes.security_dr.vault_server_log_info:
-    command: "{{ vault_recovery_log_command | default(__vault_recovery_pod_commands[item], true) }}"
+    command: "{{ vault_recovery_log_command | default(__vault_recovery_pod_commands[item] | default(omit), true) }}"
   loop: "{{ [] if __vault_recovery_node_hosts else ['the nodes'] if vault_recovery_log_command else __vault_recovery_pod_commands | list }}"
   vars:
     __vault_recovery_pod_commands: "{{ __vault_recovery_pods.log_commands | default({}) }}"
