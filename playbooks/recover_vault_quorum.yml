@@ -22,7 +22,7 @@
       tags: always
       vars:
         __check_limit_any_host_in: [localhost]
-        __check_limit_all_hosts_in: [vault]
+        __check_limit_all_hosts_in: "{{ ['vault'] | select('in', groups) | list }}"
 
 - name: Step 1 - Read the Raft data of every node
   hosts: "{{ groups['vault'] | default('!all', true) }}"

@@ -14,4 +14,4 @@ rules:
   # kubectl uses `get` for WebSockets, and `create` for SPDY.
   - {apiGroups: [""], resources: [pods/portforward, pods/exec], verbs: [get, create]}
   - {apiGroups: [""], resources: [pods/log, persistentvolumeclaims], verbs: [get]}
-  - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, create, delete]}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, delete]}

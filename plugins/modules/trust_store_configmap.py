@@ -187,7 +187,7 @@ def _publish(module: SecurityDrModule) -> dict[str, Any]:
     if plan.unselected:
         module.warn(
             f"These namespaces no longer match namespace_selector: {', '.join(plan.unselected)}. Their ConfigMap "
-            f"{name} gets the roots until you delete it."
+            f"{name} is no longer updated. If pods still mount it, restore the labels."
         )
     to_remove = [root for root in roots if not root.present and root.fingerprint in plan.trusted]
     check_endpoint_scan(to_remove, options["endpoint_scan"], options["endpoint_scan_max_age"], now, roots)

@@ -32,11 +32,16 @@ attributes:
     details:
       - Each run restarts the pods. The data is copied once for each O(timestamp).
 options:
-  pods:
+  survivors:
     description: Names of the surviving pods.
     type: list
     elements: str
     required: true
+  to_reset:
+    description: Names of lost pods to restart as well. Otherwise, they keep trying to join the previous leader.
+    type: list
+    elements: str
+    default: []
   peers:
     description: Peers of the new cluster, as returned by M(custodes.security_dr.vault_quorum_preflight).
     type: list
@@ -60,14 +65,14 @@ EXAMPLES = r"""
 - name: Create a cluster of the surviving pods
   custodes.security_dr.vault_pods_peers_json:
     kubernetes: {namespace: vault}
-    pods: "{{ plan.survivors }}"
+    survivors: "{{ plan.survivors }}"
     peers: "{{ plan.peers }}"
     timestamp: 20261126T031500Z
 """
 
 RETURN = r"""
 backup_path:
-  description: Directory with the copy of the data, in each of O(pods).
+  description: Directory with the copy of the data, in each of O(survivors).
   returned: success, except in check mode
   type: str
   sample: /vault/data/custodes-backup-20261126T031500Z
@@ -82,7 +87,8 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            "pods": {"type": "list", "elements": "str", "required": True},
+            "survivors": {"type": "list", "elements": "str", "required": True},
+            "to_reset": {"type": "list", "elements": "str", "default": []},
             "peers": {"type": "list", "elements": "dict", "required": True},
             "timestamp": {"type": "str", "required": True},
             "data_path": {"type": "str"},
@@ -94,11 +100,11 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         statefulset = open_statefulset(options["kubernetes"])
-        pods = [statefulset.find_pod(name) for name in options["pods"]]
+        plan = {**options, **{key: list(map(statefulset.find_pod, options[key])) for key in ("survivors", "to_reset")}}
         if module.check_mode:
             return {"changed": True}
         path = options["data_path"] or statefulset.data_path
-        backup = recover_pods(statefulset, pods, path, options["peers"], options["timestamp"], options["wait_timeout"])
+        backup = recover_pods(statefulset, plan, path, options["timestamp"], options["wait_timeout"])
         return {"changed": True, "backup_path": backup}
 
     module.run(action)

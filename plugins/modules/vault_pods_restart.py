@@ -96,6 +96,7 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         statefulset = open_statefulset(options["kubernetes"])
+        statefulset.check_restartable()
         pinned = {**options["kubernetes"], "context": statefulset.kubectl.context}
         listed = {statefulset.find_pod(url): url for url in options["nodes"] or statefulset.urls.values()}
         clients = {

@@ -149,6 +149,11 @@ product:
   returned: success
   type: str
   sample: OpenBao
+key_threshold:
+  description: Number of key shares that the survivors need. V(0) if it is unknown.
+  returned: success
+  type: int
+  sample: 3
 seal_type:
   description: Seal type of the survivors. V(null) if the cluster uses auto-unseal and Vault does not report the type.
   returned: success
@@ -210,7 +215,9 @@ def main() -> None:
             recovery.problems.append(f"{refused} Nothing was changed.")
         if recovery.problems:
             raise QuorumError(name_product(" ".join(recovery.problems), product))
-        return {"changed": False, "product": product, **recovery.to_dict()}
+        seals = [node.health["seal"] or {} for node in nodes if node.name in recovery.survivors]
+        threshold = max((seal.get("threshold") or 0 for seal in seals), default=0)
+        return {"changed": False, "product": product, "key_threshold": threshold, **recovery.to_dict()}
 
     module.run(action)
 

@@ -113,6 +113,9 @@ def test_a_healthy_certificate_does_not_hide_one_in_another_namespace(honor_labe
     evaluate(
         tmp_path,
         series,
+        # A renewal may take some minutes.
+        ("10m", "CertificateExpiring", []),
+        ("10m", "CertificateAuthorityExpiring", []),
         ("17m", "CertificateRenewalFailing", renewal),
         ("17m", "CertificateExpiring", expiring),
         ("17m", "CertificateAuthorityExpiring", authority),

@@ -26,7 +26,8 @@ case "$*" in
 *port-forward*) echo $$ >> pids; pod=$(echo "$*" | sed 's|.*pod/||; s| .*||'); . ./"$pod" ;;
 esac
 """
-CONTAINER = {"name": "openbao", "volumeMounts": [{"name": "data", "mountPath": "/openbao/data"}]}
+CONTAINER = {"name": "openbao", "volumeMounts": [{"name": name, "mountPath": f"/{name}"} for name in ("data", "audit")]}
+BY_IP = {"name": "BAO_CLUSTER_ADDR", "value": "https://$(POD_IP):8201"}
 SPEC = {
     "replicas": 3,
     "serviceName": "vault-internal",
@@ -119,6 +120,12 @@ def test_a_refused_user_is_not_a_node_that_is_down(pods: Pods, answer: str, expe
     assert "memcache" not in message
 
 
+def test_the_content_of_a_kubeconfig_never_reaches_kubectl(pods: Pods) -> None:
+    result = pods.run("vault_pods_info", kubernetes={"namespace": "vault", "kubeconfig": "users:\n- name: sesame"})
+    assert result["msg"] == "The kubeconfig option is not the path of a file. Set it to a path."
+    assert not (pods.directory / "calls").exists()
+
+
 def test_reports_a_pod_in_which_vault_does_not_listen(pods: Pods) -> None:
     pods.forward(0, free_port(), "echo 'error: dial tcp4 127.0.0.1:8200: connect: connection refused' >&2")
     assert "the pod refused the connection" in pods.run("vault_health_info", url=URLS[0])["problem"]
@@ -140,6 +147,8 @@ def test_pins_the_context_and_plans_the_restart_of_the_leader_last(pods: Pods) -
     [
         ({"podManagementPolicy": "OrderedReady"}, "Change the policy to Parallel"),
         ({"volumeClaimTemplates": []}, "deleting a pod could delete its data"),
+        ({"volumeClaimTemplates": [{"metadata": {"name": "audit"}}]}, "deleting a pod could delete its data"),
+        ({"template": {"spec": {"containers": [{**CONTAINER, "env": [BY_IP]}]}}}, "its Raft peers keep the old one"),
         ({"replicas": 0}, "has 0 replicas"),
         ({"replicas": "3"}, "the response is not valid"),
     ],

@@ -119,6 +119,7 @@ def test_prometheus_rule(kubernetes: Kubernetes, namespace: str, tmp_path: Path)
 
 def test_kustomization_creates_every_role(kubernetes: Kubernetes, namespace: str) -> None:
     files = [file for file in RBAC.iterdir() if file.name != "kustomization.yml"]
-    names = {role["metadata"]["name"] for file in files for role in yaml.safe_load_all(file.read_text())}
+    documents = [yaml.safe_load(file.read_text()) for file in files]
+    names = {role["metadata"]["name"] for document in documents for role in document.get("items", [document])}
     created = kubernetes.kubectl("-n", namespace, "apply", "-k", str(RBAC), "-o", "name")
     assert {line.split("/")[1] for line in created.split()} == names

@@ -40,7 +40,7 @@ def scan(root: str) -> list[dict[str, Any]]:
 def read_role(suffix: str, configmap: str = "internal-ca") -> Any:
     text = (ROOT / "manifests/rbac/trust-store.yml").read_text().replace("internal-ca", configmap)
     return next(
-        role for role in yaml.safe_load_all(text) if role["metadata"]["name"] == f"custodes-trust-store{suffix}"
+        role for role in yaml.safe_load(text)["items"] if role["metadata"]["name"] == f"custodes-trust-store{suffix}"
     )
 
 

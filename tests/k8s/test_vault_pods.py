@@ -77,7 +77,7 @@ class Site:
         text = text.replace("namespace: vault", f"namespace: {self.pods.namespace}")
         file = self.pods.ca_file.with_name("example.yml")
         file.write_text(text)
-        finished = self.playbook(str(file)).run(timeout=900)
+        finished = self.playbook(str(file)).run(timeout=900, shares=" ".join(self.pods.keys))
         assert finished.rc == 0, finished.output
 
     def uids(self) -> set[str]:
@@ -111,9 +111,19 @@ def test_recovers_from_a_total_loss_and_then_from_a_lost_quorum(
 
     site.write("before the loss of the quorum")
     wait_for("every pod has the write", lambda: len({pods.status(pod)["raft_applied_index"] for pod in PODS}) == 1)
-    pods.lose("vault-0", "vault-2")
     kubernetes.create_volumes(2)
+    if shamir:
+        pods.lose("vault-0")
+        # Such a pod reports that it is initialized, although it has no data.
+        wait_for("vault-0 has begun to join", lambda: pods.status("vault-0").get("initialized", False), 180)
+    pods.lose("vault-2", *([] if shamir else ["vault-0"]))
     pods.wait_running()
+    wait_for("the survivor has no leader", lambda: not pods.status("vault-1").get("is_self"))
+    if shamir:
+        lost = {"vault_quorum_lost": ["vault-0", "vault-2"], "vault_recovery_key_shares": pods.keys[:1]}
+        site.run("recover_vault_quorum", fails="Cannot recover with 1 distinct key shares", **lost)
+    else:
+        site.run("recover_vault", fails="run recover_vault_quorum instead")
     site.run("recover_vault_quorum", fails="Unresponsive or empty nodes: vault-0, vault-2.")
     record = site.run("recover_vault_quorum", vault_quorum_lost=["vault-0", "vault-2"]).record
     assert (record["status"], record["redundant"]) == ("recovered", True)
@@ -177,6 +187,8 @@ def test_replaces_the_data_of_running_pods_and_refuses_what_would_get_stuck(
     wait_for("the leader steps down", lambda: not pods.status("vault-0").get("is_self"))
     lost = {"vault_quorum_lost": ["vault-1", "vault-2"]}
     site.run("recover_vault_quorum", fails="The lost pods vault-1, vault-2 still have their volumes.", **lost)
+    pods.kubectl("scale", "statefulset/vault", "--replicas=1")
+    site.run("recover_vault_quorum", fails="are not lost: the StatefulSet vault is scaled down to 1")
 
     pods.uninstall()
     pods.install("OrderedReady")

@@ -35,7 +35,7 @@ def pem(data: dict[str, str], key: str = "tls.crt") -> str:
 
 
 def read_documented_roles() -> list[Any]:
-    role, cluster_role = yaml.safe_load_all((ROOT / "manifests/rbac/cert-manager.yml").read_text())
+    role, cluster_role = yaml.safe_load((ROOT / "manifests/rbac/cert-manager.yml").read_text())["items"]
     # The manifest asks for this rule if there is an external issuer.
     cluster_role["rules"].append({"apiGroups": ["pki.example.com"], "resources": ["authorities"], "verbs": ["get"]})
     return [role, cluster_role]

@@ -70,7 +70,7 @@ class Plan:
     Attributes:
         uses_bundle: whether trust-manager writes the ConfigMaps.
         namespaces: the namespaces that must have the roots.
-        unselected: those of them that got the roots earlier, but no longer have the labels.
+        unselected: the namespaces that got the roots earlier, but no longer have the labels.
         trusted: fingerprints of the certificates that any of the objects contains now.
         allowed: the only fingerprints that trust-manager may publish; None if the Bundle has other sources.
     """
@@ -114,13 +114,13 @@ class TrustBundle:
         uses_bundle = bool(self._selector and self._destination.trust_manager and self._has_trust_manager())
         configmaps = self._read_configmaps()
         selected = self._select_namespaces()
-        # Pods may still mount these, so they must neither miss a new root nor keep a removed root.
+        # These are only reported. Any namespace can forge the annotation, and must not be able to block the others.
         unselected = [
             namespace
             for namespace, configmap in configmaps.items()
             if namespace not in selected and not uses_bundle and self._was_selected(configmap)
         ]
-        plan = Plan(uses_bundle, sorted([*selected, *unselected]), unselected)
+        plan = Plan(uses_bundle, sorted(selected), unselected)
         if uses_bundle:
             self._plan_bundle(plan, configmaps)
         problems = []

@@ -83,7 +83,7 @@ class FaultInjector:
             state.update(self._timer.start(fault, rollback_after, *files))
         except DrillError as error:
             self._delete_state(fault.name)
-            raise DrillError(f"Nothing was injected: {error}") from error
+            raise DrillError(f"Nothing was injected: {error}") from None
         state["injected_at"] = format_timestamp(self._now())
         self._write_state(fault.name, state)
         problem = fault.execute(self._run, fault.inject)
@@ -93,7 +93,7 @@ class FaultInjector:
             try:
                 self.roll_back(fault, wait)
             except DrillError as error:
-                raise DrillError(f"The fault is not confirmed: {problem} {error}") from error
+                raise DrillError(f"The fault is not confirmed: {problem} {error}") from None
             raise DrillError(f"{fault.NOT_IN_EFFECT} and was rolled back: {problem}")
         state["confirmed_at"] = format_timestamp(self._now())
         self._write_state(fault.name, state)
@@ -112,7 +112,7 @@ class FaultInjector:
         try:
             return fault.prepare(self._run, self._timer.command_prefix())
         except DrillError as error:
-            raise DrillError(f"Nothing was injected: {error}") from error
+            raise DrillError(f"Nothing was injected: {error}") from None
 
     def roll_back(self, fault: Fault, wait: float) -> dict[str, Any]:
         """Roll the fault back, wait until the service is healthy, and stop the rollback timer.
@@ -176,7 +176,7 @@ class FaultInjector:
         try:
             return None if injected.why_inactive(self._run) else state
         except DrillError as error:
-            raise DrillError(f"Cannot check the injected fault: {error} Nothing was changed.") from error
+            raise DrillError(f"Cannot check the injected fault: {error} Nothing was changed.") from None
 
     def _wait(self, find_problem: Callable[[Run], str], seconds: float, pause: float = _POLL_SECONDS) -> str:
         """Return an empty string as soon as there is no problem, or the last problem after `seconds`."""

@@ -46,11 +46,14 @@ class Kubectl:
     context: Optional[str] = None
 
     def command(self, *arguments: str) -> list[str]:
-        """Return the command line. Raises KubectlError if kubectl is not installed."""
+        """Return the command line. Raises KubectlError if kubectl or the kubeconfig option is unusable."""
         if not shutil.which("kubectl"):
             raise KubectlError(
-                "Cannot reach Kubernetes: kubectl is not on the PATH of this host. Install kubectl.", "NotInstalled"
+                "Cannot reach Kubernetes: kubectl is not on the PATH of this host. Install kubectl.", "Unusable"
             )
+        if re.search(r"[{\n]", self.kubeconfig or ""):
+            # The content has credentials, which must reach neither the command line nor an error.
+            raise KubectlError("The kubeconfig option is not the path of a file. Set it to a path.", "Unusable")
         options = {"namespace": self.namespace, "kubeconfig": self.kubeconfig, "context": self.context}
         return ["kubectl", *(f"--{name}={value}" for name, value in options.items() if value), *arguments]
 
@@ -59,12 +62,18 @@ class Kubectl:
     ) -> str:
         """Return the output of a command, or write it to the file `output`. Raises KubectlError.
 
-        The timeout, in seconds, applies to the process. With --request-timeout, kubectl in a pod would ignore the
-        service account of that pod.
+        The file may use half of the free space. The timeout, in seconds, applies to the process. With
+        --request-timeout, kubectl in a pod would ignore the service account of that pod.
         """
+        command = self.command(*arguments)
         try:
+            if output:
+                # A pod must not fill the disk of this host. The unit of ulimit is 512 bytes.
+                disk = os.fstatvfs(output.fileno())
+                limit = disk.f_bavail * disk.f_frsize // 2 // 512
+                command = ["/bin/sh", "-c", f'ulimit -f {limit}; exec "$@"', "sh", *command]
             result = subprocess.run(
-                self.command(*arguments),
+                command,
                 input=stdin.encode(),
                 stdout=output or subprocess.PIPE,
                 stderr=subprocess.PIPE,

@@ -43,6 +43,7 @@ class StatefulSet:
         volume: name of the volume claim template for Vault's data.
         data_path: mount point of that volume.
         parallel: whether Kubernetes creates a pod even if the previous pods are not ready.
+        cluster_address: the address that a node advertises to its Raft peers, with unexpanded variables.
     """
 
     kubectl: Kubectl
@@ -52,6 +53,7 @@ class StatefulSet:
     volume: str
     data_path: str
     parallel: bool
+    cluster_address: str
 
     def execute(
         self,
@@ -108,8 +110,18 @@ class StatefulSet:
                     )
                 sleep(1)
 
+    def check_restartable(self) -> None:
+        """Raise KubectlError if a new pod would not find its Raft peers."""
+        if "POD_IP" in self.cluster_address:
+            raise KubectlError(
+                f"Cannot restart the pods of {self.name} safely: their cluster address is {self.cluster_address}. A "
+                "new pod has another IP address, but its Raft peers keep the old one. Nothing was changed. See "
+                "server.ha.clusterAddr in docs/guides/vault-on-kubernetes.md."
+            )
+
     def check_recoverable(self) -> None:
-        """Raise KubectlError if a recovery would get stuck halfway: a permission is missing, or pods start in order."""
+        """Raise KubectlError if a recovery would get stuck halfway, for example because a permission is missing."""
+        self.check_restartable()
         pod = f"pod/{next(iter(self.urls))}"
         for request in (
             ("create", pod, "--subresource=portforward"),
@@ -167,7 +179,7 @@ def read_statefulset(kubectl: Kubectl, name: str) -> StatefulSet:
         raise KubectlError(f"The {where} has 0 replicas. Nothing was changed. Scale it to the size of the cluster.")
     claims = [(claim.get("metadata") or {}).get("name") for claim in spec.get("volumeClaimTemplates") or []]
     # The charts have the claims "data" and, optionally, "audit".
-    volume = "data" if "data" in claims else next(filter(None, claims), "")
+    volume = "data" if "data" in claims else next((claim for claim in claims if claim not in (None, "audit")), "")
     containers = ((spec.get("template") or {}).get("spec") or {}).get("containers") or []
     mounts = [
         (container, mount)
@@ -177,7 +189,7 @@ def read_statefulset(kubectl: Kubectl, name: str) -> StatefulSet:
     ]
     if not mounts:
         raise KubectlError(
-            f"The {where} mounts no volume claim template, so deleting a pod could delete its data. Nothing was "
+            f"The {where} has no volume claim for Vault's data, so deleting a pod could delete its data. Nothing was "
             "changed. In the Helm chart, enable server.ha.raft and server.dataStorage."
         )
     # A sidecar may mount the data, too.
@@ -189,7 +201,8 @@ def read_statefulset(kubectl: Kubectl, name: str) -> StatefulSet:
     pods = [f"{name}-{number}" for number in range(first, first + min(spec["replicas"], 100))]
     urls = {pod: f"{scheme}://{pod}.{spec.get('serviceName') or name}:{port}" for pod in pods}
     parallel = spec.get("podManagementPolicy") == "Parallel"
-    return StatefulSet(kubectl, name, urls, container.get("name"), volume, mount.get("mountPath"), parallel)
+    advertised = variables.get("BAO_CLUSTER_ADDR") or variables.get("VAULT_CLUSTER_ADDR") or ""
+    return StatefulSet(kubectl, name, urls, container.get("name"), volume, mount.get("mountPath"), parallel, advertised)
 
 
 def open_statefulset(options: Optional[Mapping[str, Any]]) -> StatefulSet:

@@ -40,9 +40,13 @@ class Node:
 
     @property
     def is_alive(self) -> bool:
-        """True if Vault's API responds, unless Vault has already restarted with an empty data directory."""
-        is_empty = self.health.get("initialized") is False and self.data.get("peers") == [] and self.data.get("in_use")
-        return self.api_reachable and not is_empty
+        """True if Vault's API responds, and the node is not empty."""
+        return self.api_reachable and not self.is_empty
+
+    @property
+    def is_empty(self) -> bool:
+        """True if Vault has restarted without data. With a Shamir seal, it is "initialized" while it joins."""
+        return bool(self.health.get("sealed") and self.data.get("peers") == [] and self.data.get("in_use"))
 
     @property
     def is_active(self) -> bool:

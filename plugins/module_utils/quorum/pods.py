@@ -12,7 +12,7 @@ import json
 import os
 import re
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from ..kubernetes.kubectl import KubectlError
@@ -23,6 +23,7 @@ from .errors import QuorumError
 COPY_TIMEOUT = 900.0
 """Seconds to read or to copy a database."""
 
+_SPACE = "It may use half of the free space in TMPDIR."
 _END = b"end of the database"
 _ENTER = f"""
 cd "$1"
@@ -61,13 +62,23 @@ def inspect_pods(statefulset: StatefulSet, path: str) -> list[dict[str, Any]]:
     ``unreachable``, and the reason as ``msg``.
     """
     data = {pod: _inspect_pod(statefulset, pod, path) for pod in statefulset.urls}
-    newest = max(data.values(), key=lambda facts: facts.get("index", 0))
-    # The charts do not set node_id by default, so it is random. The address of a peer starts with the name of its pod.
-    ids = {re.split(r"[.:]", peer["address"])[0]: peer["id"] for peer in newest.get("peers", [])}
+    ids = _index_by_pod(max(data.values(), key=lambda facts: facts.get("index", 0)))
+    missing = [pod for pod in ids if pod not in data and re.fullmatch(rf"{re.escape(statefulset.name)}-\d+", pod)]
+    if stopped := [pod for pod in missing if statefulset.has_volume(pod)]:
+        raise QuorumError(
+            f"The Raft peers {', '.join(stopped)} are not lost: the StatefulSet {statefulset.name} is scaled down to "
+            f"{len(data)}, and they still have their volumes. After a recovery, they could form a second cluster. "
+            "Nothing was changed. Scale the StatefulSet up again, and unseal the pods."
+        )
     return [
-        {"name": pod, "url": url, "node_id": ids.get(pod, ""), "data": data[pod]}
+        {"name": pod, "url": url, "node_id": {**ids, **_index_by_pod(data[pod])}.get(pod, ""), "data": data[pod]}
         for pod, url in statefulset.urls.items()
     ]
+
+
+def _index_by_pod(data: Mapping[str, Any]) -> dict[str, str]:
+    """Return the node IDs, which are random by default. The address of a peer starts with the name of its pod."""
+    return {re.split(r"[.:]", peer["address"])[0]: peer["id"] for peer in data.get("peers", [])}
 
 
 def _inspect_pod(statefulset: StatefulSet, pod: str, path: str) -> dict[str, Any]:
@@ -102,16 +113,17 @@ def _read_peers(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, lis
             # kubectl may end a long stream early and still succeed.
             file.seek(max(0, file.seek(0, os.SEEK_END) - len(_END)))
             if file.read() != _END:
-                raise KubectlError(f"The copy of {DATABASE} from the pod {pod} is incomplete. Run this again.")
+                raise KubectlError(f"The copy of {DATABASE} from the pod {pod} is incomplete. {_SPACE}")
             return find_peers(file)
     except OSError as error:
         raise QuorumError(f"Cannot copy {DATABASE} to a temporary file: {error.strerror}. Check TMPDIR.") from None
 
 
-def recover_pods(
-    statefulset: StatefulSet, pods: Sequence[str], path: str, peers: Sequence[Any], timestamp: str, timeout: float
-) -> str:
+def recover_pods(statefulset: StatefulSet, plan: Mapping[str, Any], path: str, timestamp: str, timeout: float) -> str:
     """Copy the data of the survivors aside, write peers.json, and restart the survivors simultaneously.
+
+    Args:
+        plan: ``survivors``, ``peers`` and ``to_reset`` of `preflight.Plan`. The pods to reset only restart.
 
     Returns:
         The path of the copy in each pod.
@@ -119,7 +131,7 @@ def recover_pods(
     Raises:
         QuorumError: a step failed. The message states what was changed.
     """
-    backup = f"{BACKUP_PREFIX}{timestamp}"
+    backup, pods = f"{BACKUP_PREFIX}{timestamp}", plan["survivors"]
     try:
         for pod in pods:
             statefulset.execute(pod, _BACK_UP, path, backup, timeout=COPY_TIMEOUT)
@@ -127,8 +139,8 @@ def recover_pods(
         raise QuorumError(f"Cannot copy Vault's data to {path}/{backup}: {error} The data is unchanged.") from None
     try:
         for pod in pods:
-            statefulset.execute(pod, _WRITE_PEERS, path, json.dumps(list(peers)))
-        statefulset.recreate(pods, timeout)
+            statefulset.execute(pod, _WRITE_PEERS, path, json.dumps(plan["peers"]))
+        statefulset.recreate([*pods, *plan["to_reset"]], timeout)
     except KubectlError as error:
         raise QuorumError(
             f"Cannot create a cluster of {', '.join(pods)}: {error} These pods may have {path}/{PEERS}, which Vault "

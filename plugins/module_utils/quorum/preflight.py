@@ -32,7 +32,7 @@ class Plan:
         survivors: Host names of the surviving nodes.
         lost: Host names of the lost nodes, and the node_id of each lost node that is not in the inventory.
         to_reset: Host names of the lost nodes whose data must be moved to a backup directory. Their hosts
-            are reachable, but Vault does not respond.
+            are reachable, but Vault does not respond, or is stuck while it joins.
         to_rejoin: Host names of the lost nodes whose host is reachable.
         peers: The content of peers.json.
         follow_ups: Follow-up tasks for the operator.
@@ -96,7 +96,9 @@ def plan(
         return result
     result.seal_type = _choose_seal_type([by_name[name] for name in result.survivors], earlier_plan)
     result.to_rejoin = [node.name for node in lost_nodes if node.connected]
-    result.to_reset = [node.name for node in lost_nodes if node.connected and not node.api_reachable]
+    # An empty node that has begun to join waits for a leader that no longer exists.
+    joining = [node.name for node in lost_nodes if node.is_empty and node.health.get("initialized")]
+    result.to_reset = [node.name for node in lost_nodes if node.connected and not node.api_reachable] + joining
     result.follow_ups = _build_follow_ups(lost_nodes, [name for name in result.lost if name not in by_name])
     return result
 

@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Optional
@@ -16,7 +16,7 @@ from ..kubernetes.kubectl import KubectlError
 from ..kubernetes.statefulset import StatefulSet
 from .node_checks import MAX_AUDIT_DEVICES
 
-_HOLDER = "security-dr.custodes/recovery"
+_SUFFIX, _HOLDER = "-recovery", "security-dr.custodes/recovery"
 _LEASE = {"metadata": {"annotations": {str: str}}, "spec": {"holderIdentity": str}}
 _CHECK_FILE = """
 if [ -d "$1" ]; then echo "$1 is a directory"
@@ -40,10 +40,10 @@ def lock_pods(
     Returns:
         The result of the module vault_recovery_lock for each pod.
     """
-    name = f"{statefulset.name}-recovery"
+    name = f"{statefulset.name}{_SUFFIX}"
     if writes and force_unlock:
         release_lease(statefulset, force_unlock)
-    other = _create_lease(statefulset, name, holder, writes=writes)
+    other = _create_lease(statefulset, holder, writes=writes)
     if other and (other["id"] == holder["id"] or (not writes and other["id"] == force_unlock)):
         other = None
     lock = {"path": f"the Lease {statefulset.kubectl.namespace}/{name}", "locked": not other, "other_holder": other}
@@ -53,11 +53,9 @@ def lock_pods(
     ]
 
 
-def _create_lease(
-    statefulset: StatefulSet, name: str, holder: Mapping[str, Any], *, writes: bool
-) -> Optional[dict[str, Any]]:
+def _create_lease(statefulset: StatefulSet, holder: Mapping[str, Any], *, writes: bool) -> Optional[dict[str, Any]]:
     """Return the holder if the Lease already exists."""
-    metadata = {"name": name, "labels": {_HOLDER: _hash(holder["id"])}, "annotations": {_HOLDER: json.dumps(holder)}}
+    metadata = {"name": f"{statefulset.name}{_SUFFIX}", "annotations": {_HOLDER: json.dumps(holder)}}
     lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata}
     try:
         # The API server lets only one of two simultaneous recoveries create the Lease.
@@ -65,25 +63,27 @@ def _create_lease(
             *("create", "--filename=-", "--validate=false", f"--dry-run={'none' if writes else 'server'}"),
             stdin=json.dumps({**lease, "spec": {"holderIdentity": holder["id"]}}),
         )
-        return None
     except KubectlError as error:
         if error.reason != "AlreadyExists":
             raise
-    found = statefulset.kubectl.get(f"lease/{name}", schema=_LEASE) or {}
-    other = {"id": (found.get("spec") or {}).get("holderIdentity")}
+        return _read_holder(statefulset)
+    return None
+
+
+def _read_holder(statefulset: StatefulSet) -> dict[str, Any]:
+    lease = statefulset.kubectl.get(f"lease/{statefulset.name}{_SUFFIX}", schema=_LEASE) or {}
+    details = {}
     with suppress(DataError):
-        other = {**load_json(((found.get("metadata") or {}).get("annotations") or {}).get(_HOLDER, ""), dict), **other}
-    return other
+        details = load_json(((lease.get("metadata") or {}).get("annotations") or {}).get(_HOLDER, ""), dict)
+    identity = (lease.get("spec") or {}).get("holderIdentity") or ""
+    # The operator must be able to name any holder in force_unlock.
+    return {**details, "id": identity if re.fullmatch(r"[\w.-]{1,64}", identity) else "unknown"}
 
 
 def release_lease(statefulset: StatefulSet, lock_id: str) -> None:
     """Remove the lock if this recovery holds it. Raises KubectlError."""
-    statefulset.kubectl.run("delete", "leases", f"--selector={_HOLDER}={_hash(lock_id)}", "--wait=false")
-
-
-def _hash(lock_id: str) -> str:
-    """Return a label value. An ID may be user input, and a selector has a syntax."""
-    return hashlib.sha256(lock_id.encode()).hexdigest()[:32]
+    if _read_holder(statefulset)["id"] == lock_id:
+        statefulset.kubectl.run("delete", f"lease/{statefulset.name}{_SUFFIX}", "--wait=false", "--ignore-not-found")
 
 
 def check_pods(statefulset: StatefulSet, dependencies: Mapping[str, Sequence[Any]]) -> list[dict[str, Any]]:

@@ -170,6 +170,11 @@ def plan(inputs: PlanInputs) -> Plan:
     check(*check_version(reachable, manifest, inputs.allow_other_product, newest_version))
     seals = [node["seal"] or {} for node in reachable]
     seal_types = {str(seal["type"]) for seal in seals if seal.get("type")}
+    problems += [
+        f"{node['url']} uses the storage '{seal['storage_type']}', but a snapshot needs Raft. Change its storage."
+        for node, seal in zip(reachable, seals)
+        if seal.get("storage_type") not in (None, "", "raft")
+    ]
     check(*check_seal(reachable, snapshot_seal))
     check(*check_space(inputs.free_bytes, inputs.snapshot.get("state_size")))
     action = None
@@ -326,6 +331,12 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
         )
     if inputs.confirm == name:
         return REPLACE, None
+    if not active and not any(node["leader_address"] for node in initialized if node["serving"]):
+        holders = ", ".join(str(node["url"]) for node in initialized if not node["sealed"])
+        return None, (
+            f"The cluster '{name}' has no leader, but has data on {holders}. If the other nodes have lost their data, "
+            "run recover_vault_quorum instead: it loses fewer writes than a snapshot. Otherwise start and unseal them."
+        )
     if origin and ids == [origin] and not inputs.confirm:
         return None, (
             f"{initialized[0]['url']} already serves the cluster '{name}' that the snapshot was taken from. If its "

@@ -61,7 +61,8 @@ class Route:
             pools = adapter.poolmanager.pool_classes_by_scheme
             pool = pools[self._url.scheme]
             # urllib3's own SOCKS support overrides the same method.
-            connection = type("Connection", (pool.ConnectionCls,), {"_new_conn": lambda it: self._connect(it)})  # noqa: PLW0108
+            methods = {"_new_conn": lambda it: self._connect(it.timeout)}
+            connection = type("Connection", (pool.ConnectionCls,), methods)
             routed = type("Pool", (pool,), {"ConnectionCls": connection})
             adapter.poolmanager.pool_classes_by_scheme = {**pools, self._url.scheme: routed}
 
@@ -80,20 +81,20 @@ class Route:
         cause = self._forward.read_error() if self._forward and isinstance(error, VaultUnreachableError) else None
         return _convert(cause) if cause else error
 
-    def _connect(self, connection: Any) -> socket.socket:
+    def _connect(self, timeout: float) -> socket.socket:
         if not self._kubernetes:
-            return socket.create_connection(self._resolve[self._address], connection.timeout)
+            return socket.create_connection(self._resolve[self._address], timeout)
         try:
             # Each connection has its own kubectl, because a port forward does not survive a restart of the pod.
             self._forward = PortForward(make_kubectl(self._kubernetes), self._pod, self._address[1])
         except KubectlError as error:
             raise _convert(error) from None
-        return socket.create_connection(("127.0.0.1", self._forward.port), connection.timeout)
+        return socket.create_connection(("127.0.0.1", self._forward.port), timeout)
 
 
 def _convert(error: KubectlError) -> VaultError:
     """A node that this user may not reach is not down, and waiting does not help."""
-    is_permanent = error.reason in ("Forbidden", "Unauthorized", "NotInstalled")
+    is_permanent = error.reason in ("Forbidden", "Unauthorized", "Unusable")
     return (VaultConfigError if is_permanent else VaultUnreachableError)(str(error))
 
 

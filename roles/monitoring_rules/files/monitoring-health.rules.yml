@@ -19,14 +19,14 @@ groups:
         labels: {component: certificates}
 
       # Seconds until expiry, for certificates that should have been renewed by now. If the exporter reports the planned
-      # renewal time, the rule ignores a certificate until that time. Endpoint probes do not report a renewal time. If an endpoint
+      # renewal time, the rule ignores a certificate until 15 minutes after that time. Endpoint probes do not report a renewal time. If an endpoint
       # has a short-lived certificate, give it the target label short_lived="true".
       # cert-manager's series are matched on all labels, because the namespace of a Certificate is in `namespace` with
       # honor_labels, and in `exported_namespace` without it.
       - record: security:certificate_left:seconds
         expr: >-
           (certmanager_certificate_expiration_timestamp_seconds{name!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} > 0) - time()
-          unless certmanager_certificate_renewal_timestamp_seconds > time()
+          unless certmanager_certificate_renewal_timestamp_seconds > time() - 15 * 60
           or (x509_cert_not_after{filepath!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?",
           secret_name!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?",
           secret_key!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} - time())
@@ -39,7 +39,7 @@ groups:
       - record: security:ca_left:seconds
         expr: >-
           (certmanager_certificate_expiration_timestamp_seconds{name=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} > 0) - time()
-          unless certmanager_certificate_renewal_timestamp_seconds > time()
+          unless certmanager_certificate_renewal_timestamp_seconds > time() - 15 * 60
           or (x509_cert_not_after{filepath=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"}
           or x509_cert_not_after{secret_name=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"}
           or x509_cert_not_after{secret_key=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"}) - time()

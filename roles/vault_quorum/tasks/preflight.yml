@@ -1,4 +1,9 @@
 ---
+- name: Fail if there are no nodes
+  ansible.builtin.fail:
+    msg: "Cannot recover the quorum: there are no nodes. Nothing was changed. Use an inventory (-i) with the group 'vault', or set vault_recovery_kubernetes."
+  when: not __vault_quorum_in_pods and groups['vault'] | default([]) | length == 0
+
 - name: Read the Raft data of every pod
   custodes.security_dr.vault_pods_info:
     raft_data: true
@@ -61,6 +66,16 @@
   when:
     - __vault_recovery_prompt is not skipped
     - __vault_recovery_prompt.user_input | default('') | length == 0
+
+- name: Fail if there are too few key shares
+  ansible.builtin.fail:
+    msg: >-
+      Cannot recover with {{ __vault_quorum_key_shares | unique(case_sensitive=true) | length }} distinct key shares: the cluster needs
+      {{ __vault_quorum_plan.key_threshold }}. Nothing was changed.
+  when:
+    - __vault_quorum_plan.action != 'nothing' and not ansible_check_mode
+    - __vault_quorum_plan.seal_type == 'shamir' or vault_recovery_auth | default({}) | length == 0
+    - __vault_quorum_key_shares | unique(case_sensitive=true) | length < __vault_quorum_plan.key_threshold
 
 # The next steps stop Vault on the survivors. The plan is saved first, so that a later run does not mistake the stopped survivors for lost nodes.
 - name: Record the plan in the journal

@@ -1,7 +1,8 @@
 ---
 - name: Copy the data of the surviving pods aside, write peers.json, and restart these pods
   custodes.security_dr.vault_pods_peers_json:
-    pods: "{{ __vault_quorum_plan.survivors }}"
+    survivors: "{{ __vault_quorum_plan.survivors }}"
+    to_reset: "{{ __vault_quorum_plan.to_reset }}"
     peers: "{{ __vault_quorum_plan.peers }}"
     timestamp: "{{ __vault_quorum_timestamp }}"
     data_path: "{{ vault_quorum_data_path | default(omit, true) }}"

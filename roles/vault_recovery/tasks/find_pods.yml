@@ -10,7 +10,8 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     # kubectl would resolve a relative path against the directory of the playbook. KUBECONFIG may also be a list.
-    __vault_recovery_kubeconfig: "{{ vault_recovery_kubernetes.kubeconfig | default(lookup('ansible.builtin.env', 'KUBECONFIG') | regex_replace('.*:.*', '')) }}"
+    __vault_recovery_kubeconfig: >-
+      {{ vault_recovery_kubernetes.kubeconfig | default(lookup('ansible.builtin.env', 'KUBECONFIG') | regex_replace('.*:.*', '')) }}
   when: vault_recovery_kubernetes | length > 0
 
 - name: Show the StatefulSet

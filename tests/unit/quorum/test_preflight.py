@@ -84,6 +84,9 @@ def test_a_node_that_has_restarted_without_data_is_lost_and_is_not_reset() -> No
         decision = plan([node(1, "standby"), *empty[1:]], LOST, earlier_plan)
         assert (decision.action, decision.problems, decision.peers) == (RECOVER, [], PEERS[:1])
         assert (decision.to_reset, decision.to_rejoin) == ([], ["vault-2", "vault-3"])
+    joining = node(2, "sealed", peers=[], index=0)
+    joining = replace(joining, health={**joining.health, "initialized": True})
+    assert plan([node(1, "standby"), joining, empty[2]], LOST, None).to_reset == ["vault-2"]
     assert "Every node that responds is empty" in plan(empty, LOST, None).problems[0]
 
 
