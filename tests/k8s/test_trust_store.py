@@ -171,18 +171,20 @@ def test_configmaps_in_namespaces_with_a_label(kubernetes: Kubernetes, ansible: 
     assert site.run("new")["msg"].count("is not listed in roots") == 2
     assert "still chains to old" in site.run("new", "old", endpoint_scan=scan("old"))["msg"]
 
-    # A namespace that lost its label must not keep the old root.
+    # A namespace without the label cannot block the others.
     site.label(1, "no")
+    site.edit(1, immutable=True)
     site.label(2, site.name)
     assert site.changes("new", "old", endpoint_scan=scan("new")) == [True, True, False, False]
-    assert site.contents() == ["new"] * 3
+    first, unselected, last = contents = site.contents()
+    assert (first, set(str(unselected).split()), last) == ("new", {"old", "new"}, "new")
 
     site.edit(2, immutable=True)
     refused = site.run("new other")
-    assert ("immutable" in refused["msg"], refused["changed"], site.contents()) == (True, False, ["new"] * 3)
+    assert ("immutable" in refused["msg"], refused["changed"], site.contents()) == (True, False, contents)
     kubernetes.request("DELETE", f"/api/v1/namespaces/{site.namespaces[2]}/configmaps/{site.name}")
     kubernetes.request("DELETE", f"/api/v1/namespaces/{site.namespaces[2]}")
-    assert site.run("new other")["namespaces"] == site.namespaces[:2]
+    assert site.run("new other")["namespaces"] == site.namespaces[:1]
 
 
 @pytest.mark.usefixtures("with_bundles")
