@@ -30,6 +30,7 @@ from lab.playbook import (
     Finished,
     Origin,
     Playbook,
+    Run,
     ansible_playbook,
     make_origin,
 )
@@ -228,18 +229,34 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
     assert wait_until(clients, "serving", 60).leader_address == cluster.leader().address
 
 
+def run_until_the_restore(lost: Origin, playbook: Playbook) -> Run:
+    """Start the playbook, and keep the first node the only voter of the temporary cluster.
+
+    Autopilot promotes a node after 10 s. On a busy machine, a test would otherwise kill a voter, which can break the
+    quorum during the restore.
+    """
+    playbook.env = FORKED_MODULES
+    first, init_file = lost.cluster.nodes[0], playbook.directory / "init.json"
+    run = playbook.start()
+    run.wait_for_task(INITIALISE)
+
+    def delay_promotions() -> bool:
+        with suppress(OSError, ValueError, KeyError):
+            token, config = json.loads(init_file.read_text())["root_token"], {"server_stabilization_time": "1h"}
+            return bool(first.request("POST", "sys/storage/raft/autopilot/configuration", token=token, json=config).ok)
+        return False
+
+    wait_for("the temporary cluster accepts the setting", delay_promotions, 120)
+    run.wait_for_task(RECORD_RESTORE)
+    return run
+
+
 def recover_while_a_node_is_down(lost: Origin, playbook: Playbook) -> Finished:
     """Run the playbook, and make the last node miss the key change of the restore."""
     late_node = lost.cluster.nodes[2]
-    lost.cluster.use_default_raft_timeouts()
-    lost.cluster.wipe_and_start()
-    playbook.env = FORKED_MODULES
-    run = playbook.start()
-    run.wait_for_task("Record the start of the restore")
+    run = run_until_the_restore(lost, playbook)
     run.pause()
-    # Autopilot promotes the nodes one after the other. If only this one were a voter, its loss would break the quorum.
-    lost.cluster.root_token = json.loads((playbook.directory / "init.json").read_text())["root_token"]
-    lost.cluster.wait_voters()
+    wait_for("it has joined", lambda: late_node.health() == 429)
     late_node.kill()
     run.resume()
     try:
@@ -287,10 +304,7 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path
     cluster = lost.cluster
     first, second, dead = cluster.nodes
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
-    playbook.env = FORKED_MODULES
-    run = playbook.start()
-    run.wait_for_task(RECORD_RESTORE)
-    run.kill_all()
+    run_until_the_restore(lost, playbook).kill_all()
     dead.kill()
     shutil.rmtree(dead.data)
 

@@ -65,7 +65,7 @@ class Site:
 
     def run(self, name: str, *arguments: str, fails: str = "", **variables: Any) -> Finished:
         finished = self.playbook(f"playbooks/{name}.yml").run("-vvv", *arguments, timeout=900, **variables)
-        errors = "\n".join(re.findall(r"(?m)^\[ERROR\].*", finished.output))
+        errors = "\n".join(re.findall(r"(?ms)^\[ERROR\].*?(?=^Origin:|\Z)", finished.output))
         assert finished.rc == (2 if fails else 0), errors or finished.output[-3000:]
         assert fails in " ".join(errors.split()), errors
         assert not any(secret in finished.output for secret in (self.pods.root_token, *self.pods.keys) if secret)

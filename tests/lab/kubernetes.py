@@ -53,6 +53,8 @@ class Kubernetes:
         authority = Authority(directory, "custodes lab Kubernetes")
         self.ca_file = authority.ca_file
         self._node = Node(directory, authority) if with_node else None
+        # The cache depends on HOME, which a test may change.
+        self._kubectl = binary(KUBECTL) if with_node else Path("kubectl")
         address = self._node.host_address if self._node else "127.0.0.1"
         service = ("kubernetes.default.svc", SERVICES.replace("0/24", "1"))
         certificate, key = authority.issue("server", [*LOOPBACK, address, *service])
@@ -137,7 +139,7 @@ class Kubernetes:
             (collections / "ansible_collections" / "kubernetes").symlink_to(binary(COLLECTION).parents[1])
         ours = Path(__file__).parents[2] / ".venv" / "collections"
         return {
-            "PATH": f"{binary(KUBECTL).parent}:{os.environ['PATH']}",
+            "PATH": f"{self._kubectl.parent}:{os.environ['PATH']}",
             "KUBECONFIG": str(self.kubeconfig),
             "ANSIBLE_COLLECTIONS_PATH": f"{ours}:{collections}",
             "PYTHONPATH": f"{os.environ.get('PYTHONPATH', '')}:{client_directory()}",
@@ -146,7 +148,7 @@ class Kubernetes:
     def kubectl(self, *arguments: str, stdin: str | None = None) -> str:
         """Run kubectl, and return its output. Raises LabError."""
         options = [f"--kubeconfig={self.kubeconfig}", f"--cache-dir={self.directory}/kubectl"]
-        return run(str(binary(KUBECTL)), *options, *arguments, stdin=stdin)
+        return run(str(self._kubectl), *options, *arguments, stdin=stdin)
 
     def create_namespace(self, name: str) -> None:
         """Create a namespace, and wait until it accepts pods. This needs a node."""
