@@ -232,21 +232,20 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
 def run_until_the_restore(lost: Origin, playbook: Playbook) -> Run:
     """Start the playbook, and keep the first node the only voter of the temporary cluster.
 
-    Autopilot promotes a node after 10 s. On a busy machine, a test would otherwise kill a voter, which can break the
-    quorum during the restore.
+    In a new cluster, autopilot promotes a node as soon as it joins. If a test killed that voter before the third node
+    joins, the quorum would be lost.
     """
+    configs = {node.config_file: node.config_file.read_text() for node in lost.cluster.nodes}
+    for file, text in configs.items():
+        config = json.loads(text)
+        config["storage"]["raft"]["autopilot_reconcile_interval"] = "1h"
+        file.write_text(json.dumps(config))
+    lost.cluster.wipe_and_start()
+    # After the next restart, autopilot works as usual.
+    for file, text in configs.items():
+        file.write_text(text)
     playbook.env = FORKED_MODULES
-    first, init_file = lost.cluster.nodes[0], playbook.directory / "init.json"
     run = playbook.start()
-    run.wait_for_task(INITIALISE)
-
-    def delay_promotions() -> bool:
-        with suppress(OSError, ValueError, KeyError):
-            token, config = json.loads(init_file.read_text())["root_token"], {"server_stabilization_time": "1h"}
-            return bool(first.request("POST", "sys/storage/raft/autopilot/configuration", token=token, json=config).ok)
-        return False
-
-    wait_for("the temporary cluster accepts the setting", delay_promotions, 120)
     run.wait_for_task(RECORD_RESTORE)
     return run
 
