@@ -101,11 +101,10 @@ def main() -> None:
         statefulset = open_statefulset(options["kubernetes"])
         if options["recovery"]:
             statefulset.check_recoverable()
-        pinned = {**options["kubernetes"], "context": statefulset.kubectl.context}
         logs = ("logs", f"--container={statefulset.container}", "--tail=5000")
         result = {
             "changed": False,
-            "kubernetes": {name: value for name, value in pinned.items() if value},
+            "kubernetes": statefulset.options,
             "pods": [{"name": pod, "url": url} for pod, url in statefulset.urls.items()],
             "log_commands": {pod: shlex.join(statefulset.kubectl.command(*logs, pod)) for pod in statefulset.urls},
         }

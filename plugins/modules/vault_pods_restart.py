@@ -97,10 +97,9 @@ def main() -> None:
         options = module.params
         statefulset = open_statefulset(options["kubernetes"])
         statefulset.check_restartable()
-        pinned = {**options["kubernetes"], "context": statefulset.kubectl.context}
         listed = {statefulset.find_pod(url): url for url in options["nodes"] or statefulset.urls.values()}
         clients = {
-            pod: VaultClient(replace(module.connection(url), kubernetes=pinned))
+            pod: VaultClient(replace(module.connection(url), kubernetes=statefulset.options))
             for pod, url in {**statefulset.urls, **listed}.items()
             # The health of the cluster includes the pods that are not restarted.
             if pod in listed or options["wait_for"] == "serving"

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from typing import IO, Any, Optional
 
 from .kubectl import REQUEST_TIMEOUT, Kubectl, KubectlError
@@ -55,6 +55,12 @@ class StatefulSet:
     parallel: bool
     cluster_address: str
 
+    @property
+    def options(self) -> dict[str, str]:
+        """The value of the connection option ``kubernetes`` that selects this StatefulSet, with its context."""
+        options = {**asdict(self.kubectl), "statefulset": self.name}
+        return {name: value for name, value in options.items() if value}
+
     def execute(
         self,
         pod: str,
@@ -88,7 +94,7 @@ class StatefulSet:
         claim = self.kubectl.get(f"persistentvolumeclaim/{self.volume}-{pod}", schema=_CLAIM) or {}
         return bool((claim.get("spec") or {}).get("volumeName"))
 
-    def recreate(self, pods: Sequence[str], timeout: float, sleep: Callable[[float], None] = time.sleep) -> None:
+    def recreate(self, pods: Sequence[str], timeout: float) -> None:
         """Delete the pods, and wait up to `timeout` seconds until new pods run. Raises KubectlError."""
         previous = {pod: self._read_pod(pod)[0] for pod in pods}
         self.kubectl.run("delete", *(f"pod/{pod}" for pod in pods), "--wait=false", "--ignore-not-found")
@@ -108,7 +114,7 @@ class StatefulSet:
                         f"The pod {pod} was deleted, but is not running again after {timeout:g} s: {state} Run "
                         f"'kubectl --namespace {self.kubectl.namespace} describe pod {pod}'."
                     )
-                sleep(1)
+                time.sleep(1)
 
     def check_restartable(self) -> None:
         """Raise KubectlError if a new pod would not find its Raft peers."""

@@ -34,6 +34,9 @@ MAX_AUDIT_DEVICES = 16
 
 MIN_FREE_BYTES = 16 * 2**20
 CONNECT_TIMEOUT = 3.0
+STREAMS = ("stdout", "discard", "/dev/stdout", "/dev/stderr")
+"""Values of a file audit device's path that need no file."""
+
 SYSLOG_SOCKETS = ("/dev/log", "/var/run/syslog", "/var/run/log")
 """The sockets that Go's log/syslog tries."""
 
@@ -59,7 +62,7 @@ def check_audit_device(device: Mapping[str, str]) -> str | None:
     """Return why the audit device cannot log, an empty string if it can log, or None if it cannot be checked."""
     try:
         if device["type"] == "file" and device["file_path"]:
-            is_stream = device["file_path"].lower() in ("stdout", "discard", "/dev/stdout", "/dev/stderr")
+            is_stream = device["file_path"].lower() in STREAMS
             return "" if is_stream else _check_file(Path(device["file_path"]).absolute(), device["mode"])
         if device["type"] == "syslog":
             return "" if any(map(_unix_socket_accepts, SYSLOG_SOCKETS)) else "no syslog daemon listens on /dev/log"

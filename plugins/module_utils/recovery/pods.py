@@ -14,7 +14,7 @@ from typing import Any, Optional
 from ..host.untrusted import DataError, load_json
 from ..kubernetes.kubectl import KubectlError
 from ..kubernetes.statefulset import StatefulSet
-from .node_checks import MAX_AUDIT_DEVICES
+from .node_checks import MAX_AUDIT_DEVICES, STREAMS
 
 _SUFFIX, _HOLDER = "-recovery", "security-dr.custodes/recovery"
 _LEASE = {"metadata": {"annotations": {str: str}}, "spec": {"holderIdentity": str}}
@@ -91,7 +91,7 @@ def check_pods(statefulset: StatefulSet, dependencies: Mapping[str, Sequence[Any
 
     def check(pod: str, device: Mapping[str, str]) -> Optional[str]:
         path = device["file_path"] if device["type"] == "file" else ""
-        if path.lower() in ("stdout", "discard", "/dev/stdout", "/dev/stderr"):
+        if path.lower() in STREAMS:
             return ""
         is_valid = path.startswith("/") and path.isprintable()
         return statefulset.execute(pod, _CHECK_FILE, path).strip()[:500] if is_valid else None
