@@ -105,9 +105,14 @@ def test_resolve_reaches_the_leader_and_still_verifies_the_name(
     ("answer", "expected", "is_down"),
     [
         ("error: unable to forward port because pod is not running. Current status=Pending", "status=Pending", True),
+        ("The connection to the server 127.0.0.1:1 was refused", "that this host can reach the API server", True),
         ('Error from server (NotFound): pods "vault-0" not found', "not found", True),
         ('error: error upgrading connection: pods "vault-0" is forbidden: User "a" cannot', "Grant the perm", False),
-        ("error: You must be logged in to the server (Unauthorized)", "must be logged in", False),
+        (
+            "error: You must be logged in to the server (Unauthorized)",
+            "must be logged in to the server (Unauthorized). Log in",
+            False,
+        ),
     ],
 )
 def test_a_refused_user_is_not_a_node_that_is_down(pods: Pods, answer: str, expected: str, is_down: bool) -> None:

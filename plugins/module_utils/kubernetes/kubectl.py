@@ -25,6 +25,11 @@ REQUEST_TIMEOUT = 20.0
 
 MAX_PORT_FORWARDS = 20
 
+_ADVICE = {
+    "Forbidden": " Grant the permissions in manifests/rbac/vault-recovery.yml.",
+    "Unauthorized": " Log in to the cluster again, or check the credentials in the kubeconfig.",
+}
+
 # kubectl ignores its standard input. The shell stops kubectl when this process closes the pipe, or is killed.
 _UNTIL_STDIN_CLOSES = '"$@" & exec >&- 2>&-; read -r line; kill $!'
 
@@ -104,7 +109,9 @@ class Kubectl:
         text = shorten_output(hide_in_output(" ".join(lines)))
         status = re.search(r"Error from server \((\w+)\)|\((Unauthorized)\)|is (forbidden)", text)
         reason = next(filter(None, status.groups())).replace("forbidden", "Forbidden") if status else ""
-        advice = " Grant the permissions in manifests/rbac/vault-recovery.yml." if reason == "Forbidden" else ""
+        advice = _ADVICE.get(reason, "")
+        if re.search(r"The connection to the server|Unable to connect to the server", text):
+            advice = " Check the context, and that this host can reach the API server."
         context = f" of the context {self.context}" if self.context else ""
         return KubectlError(
             f"'kubectl {' '.join(arguments[:2])}' failed in the namespace {self.namespace}{context}: "

@@ -23,7 +23,6 @@ from .errors import QuorumError
 COPY_TIMEOUT = 900.0
 """Seconds to read or to copy a database."""
 
-_SPACE = "It may use half of the free space in TMPDIR."
 _END = b"end of the database"
 _ENTER = f"""
 cd "$1"
@@ -113,7 +112,10 @@ def _read_peers(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, lis
             # kubectl may end a long stream early and still succeed.
             file.seek(max(0, file.seek(0, os.SEEK_END) - len(_END)))
             if file.read() != _END:
-                raise KubectlError(f"The copy of {DATABASE} from the pod {pod} is incomplete. {_SPACE}")
+                raise KubectlError(
+                    f"The copy of {DATABASE} from the pod {pod} is incomplete. Check that TMPDIR on this host has free "
+                    "space for twice the size of that file, and run this again."
+                )
             return find_peers(file)
     except OSError as error:
         raise QuorumError(f"Cannot copy {DATABASE} to a temporary file: {error.strerror}. Check TMPDIR.") from None
