@@ -8,7 +8,8 @@
 #   prometheus    a primary and a secondary server. See docs/guides/monitoring.md.
 #   alertmanager  see docs/guides/alert-routes.md.
 #   watchdog      see docs/guides/watchdog.md.
-# If your groups have other names, set monitoring_hosts, monitoring_alertmanager_hosts and monitoring_watchdog_hosts with -e.
+#   vault_canary  see docs/guides/vault-canary.md.
+# If your groups have other names, set monitoring_hosts, monitoring_alertmanager_hosts, monitoring_watchdog_hosts and monitoring_canary_hosts with -e.
 #
 # If monitoring_rules_kubernetes_manifest is set, the playbook also writes the rules as a PrometheusRule.
 
@@ -28,6 +29,7 @@
           - "{{ monitoring_alertmanager_hosts | default('alertmanager') }}"
           - "{{ monitoring_hosts | default('prometheus') }}"
           - "{{ monitoring_watchdog_hosts | default('watchdog') }}"
+          - "{{ monitoring_canary_hosts | default('vault_canary') }}"
 
 - name: Configure the receivers and routes of each Alertmanager
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
@@ -71,3 +73,12 @@
         name: custodes.security_dr.monitoring_rules
         tasks_from: kubernetes
       when: hostvars['localhost'].monitoring_rules_kubernetes_manifest | default('') | length > 0
+
+# This play is the last one. It fails if Vault is unavailable, which must not prevent the installation of the alerts.
+- name: Install the Vault canary
+  hosts: "{{ monitoring_canary_hosts | default(hostvars['localhost'].monitoring_canary_hosts) | default('vault_canary') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  roles:
+    - role: custodes.security_dr.vault_canary

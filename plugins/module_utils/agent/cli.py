@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NoReturn, Optional, TextIO
 
 from ..errors import ConfigError
+from .canary import Canary
 from .dead_letters import DeadLetters
 from .detect import Detect
 from .snapshot import Snapshot
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 EXIT_USAGE = 2
 
 
-COMMANDS = (DeadLetters, Detect, Snapshot, Watchdog)
+COMMANDS = (Canary, DeadLetters, Detect, Snapshot, Watchdog)
 
 
 def main(

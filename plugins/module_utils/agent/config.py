@@ -38,6 +38,8 @@ def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
     except FileError as error:
         raise ConfigError(str(error)) from error
     inline = sorted(_find_inline_secrets(config))
+    if isinstance(config.get("heartbeat"), dict) and config["heartbeat"].get("url"):
+        inline.append("heartbeat.url")
     if inline and world_readable:
         raise ConfigError(
             f"{path} contains secrets ({', '.join(inline)}) and is world-readable. "

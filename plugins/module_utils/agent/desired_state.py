@@ -25,6 +25,7 @@ MASK = "(hidden)"
 PYTHON = "/usr/bin/python3"
 """Interpreter to use if none is configured and no agent is installed."""
 
+_WEBHOOK_SECTIONS = ("destinations", "heartbeat")
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*\Z")
 
 
@@ -220,7 +221,7 @@ def inline_secrets(config: Any, *, webhook: bool = False) -> Iterator[str]:
             if isinstance(value, str) and value and _is_secret(name, webhook=webhook):
                 yield value
             else:
-                yield from inline_secrets(value, webhook=webhook or name == "destinations")
+                yield from inline_secrets(value, webhook=webhook or name in _WEBHOOK_SECTIONS)
 
 
 def format_for_diff(config: Mapping[str, Any]) -> str:
@@ -240,6 +241,6 @@ def _mask_secrets(value: Any, *, webhook: bool = False) -> Any:
     return {
         name: MASK
         if item and (name in ("proxy", "proxies") or (isinstance(item, str) and _is_secret(name, webhook=webhook)))
-        else _mask_secrets(item, webhook=webhook or name == "destinations")
+        else _mask_secrets(item, webhook=webhook or name in _WEBHOOK_SECTIONS)
         for name, item in value.items()
     }

@@ -55,6 +55,7 @@ class Snapshot:
 
             site.main()
         # Each command imports its own dependencies: detection must run without hvac.
+        from ..notify import heartbeat  # noqa: PLC0415
         from ..snapshot import job  # noqa: PLC0415
         from ..snapshot.settings import Settings  # noqa: PLC0415
         from ..vault.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
@@ -65,8 +66,10 @@ class Snapshot:
                 "hvac, boto3 and requests for this interpreter, or run the vault_snapshot role again."
             )
         config = read_config(options.config, environ)
+        heartbeat_options = config.pop("heartbeat", None)
         if not options.once:
             try:
+                heartbeat.validate(heartbeat_options)
                 settings = Settings.from_config(config, environ)
             except CustodesError as error:
                 raise ConfigError(f"{options.config}: {error}") from error
@@ -80,7 +83,15 @@ class Snapshot:
         switch_to_directory_owner(config.get("state_directory"))
         # systemd sends SIGTERM when a run takes too long. Record such a run as failed, with metrics.
         signal.signal(signal.SIGTERM, _handle_sigterm)
-        report = job.run_job(config, environ)
+        try:
+            report = job.run_job(config, environ)
+        except BaseException:
+            if warning := heartbeat.ping(heartbeat_options, success=False):
+                sys.stderr.write(f"Warning: {warning}\n")
+            raise
+        # A standby skips the run. Its ping would hide a leader that takes no snapshot.
+        if report.result != "skipped" and (warning := heartbeat.ping(heartbeat_options, success=report.ok)):
+            report.warnings.append(warning)
         result = report.to_dict()
         out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else format_report(result))
         return OK if report.ok else FAILED

@@ -119,9 +119,9 @@ def post(
     return _exchange(url, lambda sock, peer: _request(sock, peer, "POST", body, headers), ca_cert, timeout, proxy)
 
 
-def fetch(url: str, ca_cert: Optional[str], timeout: float) -> Response:
+def fetch(url: str, ca_cert: Optional[str], timeout: float, proxy: Optional[str] = None) -> Response:
     """Send a GET request like get(), and read up to MAX_FETCH_BYTES bytes of the body. Raises HttpError."""
-    return _exchange(url, lambda sock, peer: _request(sock, peer, "GET", None, {}), ca_cert, timeout, None)
+    return _exchange(url, lambda sock, peer: _request(sock, peer, "GET", None, {}), ca_cert, timeout, proxy)
 
 
 def peer_certificate(

@@ -24,6 +24,11 @@ argument_specs:
         type: dict
         no_log: true
         default: {}
+      vault_snapshot_heartbeat:
+        description: "Heartbeat to ping after each backup, such as C({url_credential: NAME}). See C(docs/guides/heartbeats.md)."
+        type: dict
+        no_log: true
+        default: {}
       vault_snapshot_only_on_leader:
         description: Whether only the leader takes snapshots. Set it to V(false) on a backup host.
         type: bool

@@ -1,8 +1,6 @@
 ---
-- name: Install the packages for virtual environments
-  ansible.builtin.package:
-    name: "{{ __vault_snapshot_packages[ansible_facts['os_family']] | default([]) }}"
-    state: present
+- name: Install the Python packages
+  ansible.builtin.import_tasks: python.yml
 
 - name: Create the user that takes the snapshots
   ansible.builtin.user:
@@ -13,7 +11,7 @@
     shell: /usr/sbin/nologin
   register: __vault_snapshot_user_created
 
-- name: Create the directories for the agent and its configuration
+- name: Create the directories for the agent's configuration
   ansible.builtin.file:
     path: "{{ item.path }}"
     state: directory
@@ -21,69 +19,8 @@
     group: root
     mode: "{{ item.mode }}"
   loop:
-    - {path: "{{ __vault_snapshot_home }}", mode: "0755"}
     - {path: "{{ __vault_snapshot_config_file | dirname }}", mode: "0755"}
     - {path: "{{ __vault_snapshot_credentials_directory }}", mode: "0700"}
-
-- name: Copy the wheels to the host
-  ansible.builtin.copy:
-    src: "{{ vault_snapshot_wheels }}/"
-    dest: "{{ __vault_snapshot_home }}/wheels/"
-    owner: root
-    group: root
-    mode: "0644"
-    directory_mode: "0755"
-  when: vault_snapshot_wheels | length > 0
-
-# The copy module makes a new file readable by all users for a moment. If the file exists, the module keeps its mode.
-- name: Create a private file for the package list
-  ansible.builtin.copy:
-    content: ""
-    dest: "{{ __vault_snapshot_home }}/requirements.lock"
-    force: false
-    owner: root
-    group: root
-    mode: "0600"
-  diff: false
-
-- name: Copy the list of pinned Python packages to the host
-  ansible.builtin.copy:
-    src: "{{ vault_snapshot_requirements }}"
-    dest: "{{ __vault_snapshot_home }}/requirements.lock"
-    owner: root
-    group: root
-    mode: "0600"
-  # A custom list may contain the credentials of a package index.
-  diff: false
-
-# --only-binary prevents builds from source, because pip does not check the hashes of build dependencies.
-- name: Install the Python packages in the virtual environment
-  ansible.builtin.pip:
-    requirements: "{{ __vault_snapshot_home }}/requirements.lock"
-    virtualenv: "{{ __vault_snapshot_home }}/venv"
-    virtualenv_command: "{{ vault_snapshot_python }} -I -m venv"
-    # By default, the module runs Python in /tmp, where any user can plant a Python module.
-    chdir: "{{ __vault_snapshot_home }}"
-    extra_args: >-
-      --require-hashes --only-binary=:all:
-      {{ ('--no-index --find-links ' ~ __vault_snapshot_home ~ '/wheels') if vault_snapshot_wheels | length > 0 else '' }}
-  # Without this variable, each of the module's three pip commands can query the package index for a newer pip.
-  environment:
-    PIP_DISABLE_PIP_VERSION_CHECK: "1"
-  register: __vault_snapshot_packages_installed
-  # pip prints the URL of the package index, which may contain a token. The next task reports a failure.
-  no_log: true
-  failed_when: false
-  # Skip this task in check mode, where the pip module always reports a change. The previous task already reports whether the package list changed.
-  when: not ansible_check_mode
-
-- name: Fail if pip failed
-  ansible.builtin.fail:
-    msg: "Cannot install the Python packages: {{ __vault_snapshot_packages_installed.msg | default('no message') | custodes.security_dr.hide_secrets }}"
-  # The pip module returns its requirements option only if it succeeds.
-  when:
-    - not ansible_check_mode
-    - __vault_snapshot_packages_installed.requirements is not defined
 
 - name: Install the snapshot agent
   custodes.security_dr.agent_install:

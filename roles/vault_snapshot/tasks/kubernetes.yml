@@ -14,7 +14,9 @@
       Nothing was written. Store each secret in the Kubernetes Secret that vault_snapshot_kubernetes_secret names. Then add
       the suffix _credential to the name of the option, and set the option to the key in that Secret, such as secret_id_credential: vault-secret-id.
   vars:
-    __vault_snapshot_inline_secrets: "{{ __vault_snapshot_kubernetes_config | custodes.security_dr.inline_secrets }}"
+    __vault_snapshot_inline_secrets: >-
+      {{ __vault_snapshot_kubernetes_config | custodes.security_dr.inline_secrets
+      | union(['heartbeat.url'] if 'url' in vault_snapshot_heartbeat else []) | sort }}
   when: __vault_snapshot_inline_secrets | length > 0
 
 - name: Create a temporary directory for the agent

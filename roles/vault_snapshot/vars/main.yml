@@ -41,6 +41,7 @@ __vault_snapshot_writable_metrics_path: "{{ vault_snapshot_metrics_directory | r
 __vault_snapshot_config:
   vault: "{{ (__vault_snapshot_approle_options if __vault_snapshot_creates_approle else {}) | combine(vault_snapshot_vault) }}"
   destinations: "{{ vault_snapshot_destinations }}"
+  heartbeat: "{{ vault_snapshot_heartbeat }}"
   state_directory: "{{ vault_snapshot_state_directory }}"
   metrics_file: "{{ __vault_snapshot_metrics_file }}"
   only_on_leader: "{{ vault_snapshot_only_on_leader | bool }}"

@@ -1,0 +1,24 @@
+---
+# Set to "absent" to remove the canary.
+vault_canary_state: present
+# Connection and login options, as in the Vault modules. To pass a secret, append _credential to the option name:
+# {url: …, ca_cert: …, auth_method: approle, role_id: …, secret_id_credential: canary-secret-id}
+vault_canary_vault: {}
+# Secrets, keyed by name. Each name begins with "canary-". Encrypt the secrets with ansible-vault.
+vault_canary_credentials: {}
+# Name of the Vault cluster in metrics and alerts. If empty, the name is the host and port of the URL.
+vault_canary_name: ""
+
+# Paths of the steps. An empty path disables its step, but the canary always reads.
+vault_canary_read_path: custodes-canary/read
+vault_canary_write_path: custodes-canary/write/{{ inventory_hostname }}
+vault_canary_certificate_path: ""
+vault_canary_common_name: custodes-canary.invalid
+vault_canary_credential_path: ""
+
+# Heartbeat to ping after each run: {url_credential: canary-heartbeat}. See docs/guides/heartbeats.md.
+vault_canary_heartbeat: {}
+# Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
+vault_canary_metrics_directory: /var/lib/prometheus/node-exporter
+# Run the canary to verify each change.
+vault_canary_verify: true

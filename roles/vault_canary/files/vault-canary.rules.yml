@@ -1,0 +1,45 @@
+---
+# Alerts for the vault_canary role. The node_exporter target of a canary host needs the same `cluster` label as the
+# targets of the Vault cluster that the host probes.
+groups:
+  - name: vault-canary
+    interval: 10s
+    rules:
+      # The canary retries during a leader election, so the alert needs no `for`. The step is not a label, because
+      # another failing step would resolve the alert and fire a new one.
+      - alert: VaultRequestsFailing
+        expr: max by (cluster, instance, vault) (vault_canary_step_failed) == 1
+        keep_firing_for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Vault {{ $labels.vault }} fails the requests of the canary on {{ $labels.instance }}.
+          description: >-
+            The step {{ range printf "vault_canary_step_failed{cluster=%q,instance=%q,vault=%q} == 1"
+            $labels.cluster $labels.instance $labels.vault | query }}{{ .Labels.step }} {{ end }}failed or timed out.
+            Applications are probably affected too, even if sys/health reports no problem.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-requests-failing.md
+
+      # The terms find an old result, a result that has disappeared, a cluster without a canary, and no canary at all.
+      - alert: VaultCanarySilent
+        expr: >-
+          (
+          abs(time() - (
+          max by (cluster, instance, vault) (vault_canary_last_run_timestamp_seconds)
+          or on (cluster, vault) max by (cluster, vault) (last_over_time(vault_canary_last_run_timestamp_seconds[1h]))
+          )) > (180)
+          or (
+          group by (cluster) (up{job="vault"}) unless on (cluster) last_over_time(vault_canary_last_run_timestamp_seconds[1h])
+          or on () absent_over_time(vault_canary_last_run_timestamp_seconds[1h])
+          )
+          )
+          and on () time() - max(timestamp(up)) < 70
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The Vault canary{{ with $labels.instance }} on {{ . }}{{ end }} reports no current result.
+          description: >-
+            The canary{{ with or $labels.vault $labels.cluster }} of {{ . }}{{ end }} has stopped or has never
+            reported. VaultRequestsFailing cannot detect a new failure without it.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-canary-silent.md

@@ -1,0 +1,35 @@
+---
+- name: Fail if a credential could replace a credential of another agent command
+  ansible.builtin.fail:
+    msg: >-
+      Cannot install the canary: each name in vault_canary_credentials must begin with "canary-", because all agent commands share
+      {{ __vault_canary_credentials_directory }}. Nothing was changed. Rename the credentials.
+  when: vault_canary_credentials.keys() | reject('match', 'canary-') | list | length > 0
+
+# All agent commands share one executable, and therefore one virtual environment.
+- name: Install the Python packages of the agent
+  ansible.builtin.include_role:
+    name: custodes.security_dr.vault_snapshot
+    tasks_from: python
+  when: vault_canary_state == 'present'
+
+- name: Check whether the virtual environment exists
+  ansible.builtin.stat:
+    path: "{{ __vault_canary_interpreter }}"
+    get_checksum: false
+  register: __vault_canary_environment
+
+- name: Install or remove the canary
+  custodes.security_dr.agent_service:
+    command: canary
+    path: "{{ __vault_canary_agent }}"
+    # In check mode, the virtual environment may not exist yet.
+    interpreter: "{{ __vault_canary_interpreter if __vault_canary_environment.stat.exists else vault_snapshot_python | default(omit) }}"
+    config: "{{ __vault_canary_config }}"
+    credentials: "{{ vault_canary_credentials }}"
+    units:
+      custodes-canary.service: "{{ lookup('ansible.builtin.template', 'custodes-canary.service') }}"
+      custodes-canary.timer: "{{ lookup('ansible.builtin.template', 'custodes-canary.timer') }}"
+    verify: "{{ vault_canary_verify }}"
+    state: "{{ vault_canary_state }}"
+    purge: true
