@@ -28,7 +28,8 @@ attributes:
   diff_mode:
     support: full
     details:
-      - Shows webhook URLs without their path. Shows which secrets change, but not their values.
+      - Shows URLs without their path, and hides receiver options that may be secret. Shows which secrets and
+        templates change, but not their content.
   idempotent:
     support: full
 notes:
@@ -74,6 +75,41 @@ options:
         C(require_tls).
     type: dict
     default: {}
+  config:
+    description:
+      - Your own configuration in the syntax of C(alertmanager.yml), with any receiver type that amtool supports.
+      - Your C(route) gets alerts in addition to the module's routes. O(critical) and O(default) can name your
+        receivers. The module narrows your C(inhibit_rules), see C(docs/guides/alert-routes.md).
+      - 'The value C({secret: NAME}) refers to an entry in O(secrets). An option that ends in C(_file) gets the path of
+        the secret file, and any other option gets the secret itself.'
+    type: dict
+    default: {}
+  templates:
+    description:
+      - Go templates by file name, which must end in C(.tmpl). The module writes them next to the secrets.
+    type: dict
+    default: {}
+  mute_time_intervals:
+    description:
+      - Names of the C(time_intervals) in O(config) during which the module's routes send nothing.
+    type: dict
+    suboptions:
+      default:
+        description: Intervals for alerts that are not critical.
+        type: list
+        elements: str
+        default: []
+      critical:
+        description: Intervals for critical alerts.
+        type: list
+        elements: str
+        default: []
+  replace:
+    description:
+      - Whether to replace a file that the module did not write, although O(config) has no C(route). The module always
+        replaces the unchanged example of the Debian or Ubuntu package.
+    type: bool
+    default: false
   secrets:
     description:
       - Secrets by name. Secrets that a receiver uses are written with mode 0640 to the
@@ -151,32 +187,20 @@ reloaded:
   sample: true
 """
 
-from pathlib import Path
-from typing import Any
+from collections.abc import Sequence
+from functools import partial
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import (
-    Secrets,
-    build_alertmanager_config,
-    describe_exposed_urls,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import (
-    AlertmanagerServer,
-    ConfigFiles,
-    format_for_diff,
-    serialize_config,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_setup import configure
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Change
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
-def _run_amtool(module: SecurityDrModule, *arguments: str) -> tuple[int, str]:
-    amtool = module.params["amtool"]
+def _run(module: SecurityDrModule, command: Sequence[str]) -> tuple[int, str]:
     try:
-        code, out, err = module.run_command([amtool, *arguments], handle_exceptions=False)
+        code, out, err = module.run_command(list(command), handle_exceptions=False, expand_user_and_vars=False)
     except OSError as error:
         raise AlertingError(
-            f"Cannot run {amtool}: {error.strerror}. Install amtool, or set the amtool option to its path."
+            f"Cannot run {command[0]}: {error.strerror}. Install amtool, or set the amtool option to its path."
         ) from error
     return code, err or out
 
@@ -191,6 +215,10 @@ def main() -> None:
             "critical": names,
             "watchdog": names,
             "smtp": {"type": "dict", "default": {}},
+            "config": {"type": "dict", "default": {}},
+            "templates": {"type": "dict", "default": {}},
+            "mute_time_intervals": {"type": "dict", "options": {"default": names, "critical": names}},
+            "replace": {"type": "bool", "default": False},
             "secrets": {"type": "dict", "default": {}, "no_log": True},
             "dest": {"type": "path", "default": "/etc/prometheus/alertmanager.yml"},
             "group": {"type": "str", "default": "prometheus"},
@@ -202,48 +230,7 @@ def main() -> None:
         },
         vault=False,
     )
-    module.run(lambda: _configure(module))
-
-
-def _configure(module: SecurityDrModule) -> dict[str, Any]:
-    options = module.params
-    if options["state"] == "absent" and not Path(options["dest"]).parent.is_dir():
-        return {"changed": False, "changed_files": [], "reloaded": False, "diff": []}
-    server = AlertmanagerServer(options["url"], options["ca_cert"]) if options["reload"] else None
-    files = ConfigFiles(
-        options["dest"], options["group"], lambda path: _run_amtool(module, "check-config", path), server
-    )
-    if options["state"] == "present":
-        secrets = Secrets(options["secrets"], files.secrets_directory)
-        config = serialize_config(build_alertmanager_config(options, secrets))
-        if warning := describe_exposed_urls(options["receivers"], lambda: _run_amtool(module, "--version")[1]):
-            module.warn(warning)
-        changes = files.plan_install(config, {name: secrets.value(name, "This") for name in sorted(secrets.used)})
-    else:
-        changes = files.plan_removal()
-    if warning := files.check(changes):
-        module.warn(warning)
-    # An interrupted run may have written the files without reloading Alertmanager.
-    stale = (bool(changes) or options["state"] == "present") and files.needs_reload(changes)
-    changed = bool(changes) or stale
-    if changed and not module.check_mode:
-        files.apply(changes)
-    diff = [_diff(change, change.path == options["dest"]) for change in changes]
-    return {
-        "changed": changed,
-        "changed_files": [change.path for change in changes],
-        "reloaded": changed and server is not None,
-        "diff": diff,
-    }
-
-
-def _diff(change: Change, config: bool) -> dict[str, str]:
-    before, after = (
-        (format_for_diff(change.before), format_for_diff(change.after))
-        if config
-        else tuple("" if content is None else "(not shown)\n" for content in (change.before, change.after))
-    )
-    return {"before_header": change.path, "after_header": change.path, "before": before, "after": after}
+    module.run(lambda: configure(module.params, partial(_run, module), module.warn, module.check_mode))
 
 
 if __name__ == "__main__":

@@ -128,6 +128,7 @@ class Site:
             "group": GROUP,
             "amtool": str(debian_program(PACKAGE, "amtool")),
             "url": self.server.url,
+            "replace": True,
         }
         return {**defaults, **overrides}
 
@@ -255,7 +256,7 @@ def test_next_run_reloads_after_an_interrupted_run(site: Site, ansible: Ansible)
 
 
 def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_path: Path) -> None:
-    names = ("receivers", "default", "critical", "watchdog", "smtp", "secrets", "group", "amtool", "url")
+    names = ("receivers", "default", "critical", "watchdog", "smtp", "secrets", "group", "amtool", "url", "replace")
     variables = {f"alertmanager_routes_{name}": site.options()[name] for name in names}
     variables |= {"alertmanager_routes_config_file": str(site.dest), "alertmanager_routes_service": ""}
     play = {"hosts": "localhost", "gather_facts": False, "roles": [f"custodes.security_dr.{ROLE}"]}
@@ -417,7 +418,7 @@ def test_a_stopped_prometheus_is_detected_while_the_other_one_runs(tmp_path: Pat
             "watchdog": [*beats],
         }
         config = build_alertmanager_config(options, Secrets({}, ""))
-        for route in config["route"]["routes"][:2]:
+        for route in config["route"]["routes"][1:3]:
             route |= {"group_interval": "2s", "repeat_interval": "1s"}
         server = Alertmanager(tmp_path, "", config)
         server.start()
@@ -449,7 +450,7 @@ def test_the_heartbeat_is_sent_at_every_interval(tmp_path: Path) -> None:
             "watchdog": ["beat"],
         }
         config = build_alertmanager_config(options, Secrets({}, ""))
-        route = config["route"]["routes"][0]
+        route = config["route"]["routes"][1]
         for name in ("group_interval", "repeat_interval"):
             number, unit = re.fullmatch(r"(\d+)([sm])", route[name]).groups()  # type: ignore[union-attr]
             route[name] = f"{int(number) * {'s': 1, 'm': 60}[unit] * 50}ms"

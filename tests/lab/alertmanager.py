@@ -1,18 +1,19 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A real Alertmanager from Debian's package, without a cluster."""
+"""A real Alertmanager from Debian's package or from Go modules, alone or in a cluster."""
 
 from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 import requests
 
+from .binaries import ALERTMANAGER, binary
 from .debian import debian_program
 from .processes import Server, free_port
 
@@ -30,9 +31,19 @@ class Alertmanager(Server):
         directory: directory for its data, configuration and log.
         webhook: URL of the webhook.
         config: another configuration, which replaces the default one.
+        current: whether to run a current version instead of Debian's.
+        cluster: the cluster address of this instance, followed by those of its peers.
     """
 
-    def __init__(self, directory: Path, webhook: str, config: Mapping[str, Any] | None = None) -> None:
+    def __init__(
+        self,
+        directory: Path,
+        webhook: str,
+        config: Mapping[str, Any] | None = None,
+        *,
+        current: bool = False,
+        cluster: Sequence[str] = (),
+    ) -> None:
         self.port = free_port()
         self.address = f"127.0.0.1:{self.port}"
         self.url = f"http://{self.address}"
@@ -42,14 +53,15 @@ class Alertmanager(Server):
             "route": {"receiver": "webhook", "group_by": ["alertname"], "group_wait": "30s", "group_interval": "5m"},
             "receivers": [{"name": "webhook", "webhook_configs": [{"url": webhook}]}],
         }
-        program = debian_program(PACKAGE, "prometheus-alertmanager")
+        program = binary(ALERTMANAGER) if current else debian_program(PACKAGE, "prometheus-alertmanager")
         command = [
-            *_with_template(program),
+            *([] if current else with_template(program)),
             str(program),
             f"--config.file={self.config_file}",
             f"--storage.path={directory / 'alertmanager'}",
             f"--web.listen-address={self.address}",
-            "--cluster.listen-address=",
+            f"--cluster.listen-address={cluster[0] if cluster else ''}",
+            *(f"--cluster.peer={peer}" for peer in cluster[1:]),
             "--log.level=warn",
         ]
         super().__init__("alertmanager", command, directory, ready=self.ready)
@@ -71,7 +83,8 @@ class Alertmanager(Server):
                 return False
 
 
-def _with_template(program: Path) -> list[str]:
+def with_template(program: Path) -> list[str]:
+    """Return the command prefix that lets a program of Debian's package find its default template."""
     if Path("/usr/share/prometheus/alertmanager/default.tmpl").exists():
         return []
     user = [] if os.geteuid() == 0 else ["--map-root-user"]

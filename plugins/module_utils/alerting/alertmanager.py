@@ -16,18 +16,21 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..redaction import looks_like_token
+from .alertmanager_own import build_test_routes, guard_inhibit_rule, guard_route, list_integrations, resolve_own_config
 from .errors import AlertingError
 
 NULL_RECEIVER = "null"
 JSM = "https://api.atlassian.com/jsm/ops/integration/"
 """Jira Service Management serves an Opsgenie-compatible API at this base URL."""
-GROUP_BY = {"critical": ["..."], "warning": ["alertname", "cluster", "instance"]}
+GROUP_BY = {"critical": ["..."], "warning": ["alertname", "cluster", "namespace", "instance"]}
 """Critical alerts are not grouped, because an alert that joins an existing group has to wait for group_interval."""
 GROUP_WAIT = {"critical": "10s", "warning": "10s"}
 """This delay counts toward the two-minute budget between a fault and its notification."""
 REPEAT_INTERVAL = {"critical": "1h", "warning": "12h"}
-HEARTBEAT = {"group_wait": "0s", "group_interval": "1m", "repeat_interval": "30s"}
-"""repeat_interval must be shorter than group_interval. In tests, equal values skipped every other heartbeat."""
+GROUP_INTERVAL = "30s"
+"""Also the time limit of a notification. AlertmanagerDeliveryFailing needs two of them to detect a hanging receiver."""
+HEARTBEAT = {"group_wait": "0s", "group_interval": GROUP_INTERVAL, "repeat_interval": "50s"}
+"""One heartbeat a minute. In tests, a repeat_interval of exactly one minute delayed it by another group_interval."""
 SMTP = ("smarthost", "from", "hello", "auth_username", "auth_identity", "require_tls")
 """Non-secret email options. They go in Alertmanager's `global` section with an smtp_ prefix."""
 
@@ -49,6 +52,19 @@ class Secrets:
         self._values = values
         self._directory = directory
         self.used: set[str] = set()
+
+    def resolve(self, key: str, name: str) -> str:
+        """Return the path of the secret's file if Alertmanager's option `key` takes a file, or else the secret."""
+        return (self.file if key.endswith(("_file", "files")) else self.value)(name, f"'{key}' in 'config'")
+
+    def template_path(self, name: str) -> str:
+        """Return the path of a template file. It shares the directory of the secrets. Raises AlertingError."""
+        if not re.fullmatch(r"\w[\w.-]*\.tmpl", str(name), re.ASCII) or name in self._values:
+            raise AlertingError(
+                f"{name!r:.60} is not a valid template name: use letters, digits, _, - and ., end with .tmpl, and do "
+                "not use the name of a secret."
+            )
+        return f"{self._directory}/{name}"
 
     def file(self, name: str, owner: str) -> str:
         """Return the path of the secret's file. Raises AlertingError."""
@@ -92,68 +108,116 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
 
     Args:
         options: the module options. `receivers` maps names to receivers. `default`, `critical` and `watchdog` are
-            lists of receiver names. `smtp` has the global mail options.
+            lists of receiver names. `smtp` has the global mail options. `config` is the operator's own configuration.
+            `templates` has template files by name. `mute_time_intervals` has interval names by list of receivers.
         secrets: the secrets that the receivers use.
 
     Raises AlertingError. The message identifies the receiver and the option.
     """
-    receivers = {name: _build_receiver(name, settings, secrets) for name, settings in options["receivers"].items()}
+    own = resolve_own_config(options.get("config") or {}, secrets.resolve)
+    receivers = [_build_receiver(name, settings, secrets) for name, settings in options["receivers"].items()]
+    kinds = {name: settings["type"] for name, settings in options["receivers"].items()}
+    for receiver in own.get("receivers", []):
+        name, integrations = receiver["name"], list_integrations(receiver)
+        if name in kinds or (name == NULL_RECEIVER and integrations):
+            raise AlertingError(f"The receiver name {name} in 'config' is already in use. Choose another name.")
+        if name != NULL_RECEIVER:
+            receivers.append(receiver)
+            kinds[name] = f"{integrations[0]}_configs" if integrations else ""
     for option in ("default", "critical", "watchdog"):
-        _check_receiver_list(option, options[option], options["receivers"])
+        _check_receiver_list(option, options[option], kinds)
     if not options["critical"]:
         raise AlertingError(
             "No receiver gets critical alerts. List at least one receiver in 'critical', preferably two."
         )
     smtp = _build_smtp(options.get("smtp") or {}, secrets)
-    email_receivers = [name for name, settings in options["receivers"].items() if settings["type"] == "email"]
-    if email_receivers and not smtp:
+    if conflicts := smtp.keys() & own.get("global", {}).keys():
+        raise AlertingError(f"Both 'smtp' and 'config' set {min(conflicts)}. Remove one of them.")
+    settings = {**own.get("global", {}), **smtp}
+    email_receivers = [name for name, kind in kinds.items() if kind == "email"]
+    if email_receivers and "smtp_smarthost" not in settings:
         raise AlertingError(
             f"The receiver {email_receivers[0]} sends mail, but 'smtp' does not set 'smarthost' and 'from'."
         )
-    routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
-    # After the heartbeat routes, discard Watchdog. Otherwise, the routes below would send it to the other receivers.
-    routes.append({"matchers": ['alertname="Watchdog"'], "receiver": NULL_RECEIVER})
-    routes += [_build_route(name, 'severity="critical"', _build_timing("critical")) for name in options["critical"]]
-    routes += [_build_route(name, 'severity!="critical"', _build_timing("warning")) for name in options["default"]]
+    routes = _build_routes(options, own.get("route"))
+    templates = [*own.get("templates", []), *map(secrets.template_path, options.get("templates") or {})]
     return {
-        **({"global": smtp} if smtp else {}),
-        "route": {"receiver": NULL_RECEIVER, "routes": routes},
-        "receivers": [*receivers.values(), {"name": NULL_RECEIVER}],
+        **own,
+        **({"global": settings} if settings else {}),
+        **({"templates": templates} if templates else {}),
+        "route": {
+            "receiver": NULL_RECEIVER,
+            "group_interval": GROUP_INTERVAL,
+            "routes": [*build_test_routes(routes, receivers), *routes],
+        },
+        "receivers": [*receivers, {"name": NULL_RECEIVER}],
         "inhibit_rules": [
-            # While a node is down, suppress the alerts that its failure causes.
+            # While a node is down, suppress the alerts that its failure causes. Alertmanager considers a label equal
+            # if both alerts lack it, so the rule requires a cluster.
             {
-                "source_matchers": ['alertname="VaultDown"'],
+                "source_matchers": ['alertname="VaultDown"', 'cluster!=""'],
                 "target_matchers": ['alertname=~"VaultAutopilotUnhealthy|VaultNoFailureTolerance"'],
-                "equal": ["cluster"],
-            }
+                "equal": ["cluster", "namespace"],
+            },
+            *map(guard_inhibit_rule, own.get("inhibit_rules", [])),
         ],
     }
 
 
-def describe_exposed_urls(receivers: Mapping[str, Any], read_version: Callable[[], str]) -> Optional[str]:
-    """Return a warning if Alertmanager publishes a secret URL. `read_version` returns what amtool --version prints."""
-    names = [name for name, item in receivers.items() if item["type"] != "slack" and "url_secret" in item]
+def _build_routes(options: Mapping[str, Any], own_route: Optional[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    muted = options.get("mute_time_intervals") or {}
+    routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
+    routes += [guard_route(own_route)] if own_route else []
+    # Discard Watchdog here. Otherwise, the routes below would send it to the other receivers.
+    routes.append({"matchers": ['alertname="Watchdog"'], "receiver": NULL_RECEIVER})
+    timing = _build_timing("critical", muted.get("critical"))
+    routes += [_build_route(name, 'severity="critical"', timing) for name in options["critical"]]
+    timing = _build_timing("warning", muted.get("default"))
+    # Alerts without a cluster may come from different clusters, so they must not share a notification. A child route
+    # does not inherit time intervals.
+    timing["routes"] = [{**timing, "matchers": ['cluster=""'], "group_by": ["..."]}]
+    return routes + [_build_route(name, 'severity!="critical"', timing) for name in options["default"]]
+
+
+def read_minor_version(read_version: Callable[[], str]) -> Optional[int]:
+    """Return 25 for amtool 0.25, or None if it is unknown. `read_version` returns what amtool --version prints."""
     try:
-        version = re.search(r"version v?0\.(\d+)", read_version()) if names else None
+        version = re.search(r"version v?0\.(\d+)", read_version())
     except AlertingError:
         return None  # The check of a changed configuration reports a missing amtool.
-    if not version or int(version[1]) >= 28:
+    return int(version[1]) if version else None
+
+
+def describe_exposed_urls(
+    receivers: Mapping[str, Any], read_version: Callable[[], str], own_receivers: Sequence[Mapping[str, Any]] = ()
+) -> Optional[str]:
+    """Return a warning if Alertmanager publishes a secret URL. `read_version` returns what amtool --version prints."""
+    names = [name for name, item in receivers.items() if item["type"] != "slack" and "url_secret" in item]
+    names += [
+        item["name"]
+        for item in own_receivers
+        if re.search(r'"url(_file)?": {"secret"', json.dumps(item.get("webhook_configs")))
+    ]
+    minor = read_minor_version(read_version) if names else None
+    if minor is None or minor >= 28:
         return None
-    api = "to anyone who can reach its API, and " if int(version[1]) < 26 else ""
+    api = "to anyone who can reach its API, and " if minor < 26 else ""
     return (
-        f"Alertmanager 0.{version[1]} shows the url_secret of these receivers {api}in its log: "
+        f"Alertmanager 0.{minor} shows the url_secret of these receivers {api}in its log: "
         f"{', '.join(names)}. Upgrade to Alertmanager 0.28 or newer, or use url with token_secret."
     )
 
 
-def _check_receiver_list(option: str, names: Sequence[str], receivers: Mapping[str, Any]) -> None:
+def _check_receiver_list(option: str, names: Sequence[str], receivers: Mapping[str, str]) -> None:
     for name in names:
         if name not in receivers:
             defined_names = ", ".join(receivers) or "none"
             raise AlertingError(
                 f"'{option}' refers to the receiver {name}, which does not exist. Defined receivers: {defined_names}."
             )
-        kind = receivers[name]["type"]
+        kind = receivers[name]
+        if not kind:
+            raise AlertingError(f"'{option}' refers to the receiver {name}, which has no integration.")
         if option == "watchdog" and kind not in ("heartbeat", "webhook"):
             raise AlertingError(
                 f"'watchdog' refers to the receiver {name} of type {kind}, which would notify on-call every minute. "
@@ -168,12 +232,13 @@ def _check_receiver_list(option: str, names: Sequence[str], receivers: Mapping[s
         raise AlertingError(f"'{option}' lists the receiver {duplicate} twice, which adds no redundancy.")
 
 
-def _build_timing(severity: str) -> dict[str, Any]:
+def _build_timing(severity: str, muted: Optional[Sequence[str]]) -> dict[str, Any]:
     return {
         "group_by": GROUP_BY[severity],
         "group_wait": GROUP_WAIT[severity],
-        "group_interval": "1m",
+        "group_interval": GROUP_INTERVAL,
         "repeat_interval": REPEAT_INTERVAL[severity],
+        **({"mute_time_intervals": list(muted)} if muted else {}),
     }
 
 

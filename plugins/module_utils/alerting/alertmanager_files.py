@@ -32,13 +32,15 @@ from .prometheus import Http
 
 HEADER = b"# Written by custodes.security_dr.alertmanager_config, which replaces all of it. Previous file: *.orig\n"
 SECRETS_DIRECTORY = "alertmanager-secrets"
-"""The secrets directory, located next to the configuration."""
+"""The directory of the secrets and templates, located next to the configuration."""
 FILE_MODE = 0o640
 DIRECTORY_MODE = 0o750
 MAX_FILE_BYTES = 1024 * 1024
 """Maximum size of a configuration or a secret, in bytes."""
 RETRY_SECONDS = 0.5
 """Seconds between connection attempts."""
+_PUBLIC_SECTIONS = ("route", "inhibit_rules", "time_intervals", "mute_time_intervals", "templates")
+_PUBLIC_OPTION = re.compile(r"name|type|channel|to|(smtp_)?(from|smarthost|hello)|resolve_timeout|\w+_file")
 
 
 class AlertmanagerServer:
@@ -105,25 +107,36 @@ def compute_config_hash(data: bytes) -> int:
 
 
 def serialize_config(config: Mapping[str, Any]) -> bytes:
-    """Return the content of the configuration file. JSON is valid YAML."""
-    return HEADER + json.dumps(config, indent=2).encode() + b"\n"
+    """Return the content of the configuration file. JSON is valid YAML, except for escaped emoji."""
+    return HEADER + json.dumps(config, indent=2, ensure_ascii=False).encode() + b"\n"
 
 
 def format_for_diff(content: Optional[Content]) -> str:
-    """Return a configuration for the diff. Hide webhook URL paths. Hide content that the module did not write."""
+    """Return a configuration for the diff. Hide possible secrets, and content that the module did not write."""
     if content is None:
         return ""
     if not content.data.startswith(HEADER):
         return "(not written by this module, and not shown: it may hold secrets)\n"
     try:
         config = load_json(content.data[len(HEADER) :])
-        for receiver in config["receivers"]:
-            for hook in receiver.get("webhook_configs", []):
-                parts = urlsplit(hook["url"])
-                hook["url"] = f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}/(not shown)"
+        config = {key: value if key in _PUBLIC_SECTIONS else _hide(value, key) for key, value in config.items()}
     except (ValueError, KeyError, TypeError, AttributeError):
         return "(changed by hand, and not shown: it may hold secrets)\n"
     return json.dumps(config, indent=2) + "\n"
+
+
+def _hide(value: Any, key: str) -> Any:
+    """Hide each string unless its option is known to be public, because any header or text can contain a secret."""
+    if isinstance(value, list):
+        return [_hide(item, key) for item in value]
+    if isinstance(value, dict):
+        return {name: _hide(item, name) for name, item in value.items()}
+    if not isinstance(value, str) or _PUBLIC_OPTION.fullmatch(key):
+        return value
+    if key.endswith("url") and value.startswith(("http://", "https://")):
+        parts = urlsplit(value)
+        return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}/(not shown)"
+    return "(not shown)"
 
 
 class ConfigFiles:
@@ -167,6 +180,11 @@ class ConfigFiles:
         candidates.append(self._plan_write(self.dest, config))
         candidates += self._plan_secret_removal(secrets)
         return [change for change in candidates if change.before != change.after]
+
+    def find_foreign_config(self) -> Optional[bytes]:
+        """Return the content of the configuration if the module did not write it."""
+        current = read(self.dest, MAX_FILE_BYTES)
+        return current.data if current and current.data.strip() and not current.data.startswith(HEADER) else None
 
     def plan_removal(self) -> list[Change]:
         """Return the changes for state=absent, which restore the configuration from before the first run."""
@@ -230,19 +248,35 @@ class ConfigFiles:
     def check(self, changes: Sequence[Change]) -> Optional[str]:
         """Run amtool on the configuration, in a file that no other user can change. Return a warning, if any."""
         after = next((change.after for change in changes if change.path == self.dest), None)
+        if after is None and any(change.after and change.path.endswith(".tmpl") for change in changes):
+            after = read(self.dest, MAX_FILE_BYTES)
         if after is None:
             return None
         if Change(self._original, after, None) in changes:
             return self._check_original(after)
-        # A generated configuration has no templates, so amtool can read it from any directory.
         directory = make_validation_directory("custodes-", AlertingError)
         temp_path = os.path.join(directory, os.path.basename(self.dest))
         try:
-            put(temp_path, after._replace(mode=0o600))
+            put(temp_path, after._replace(data=self._stage_templates(after.data, changes, directory), mode=0o600))
             self._run_amtool(temp_path, self.dest)
         finally:
             discard_tree(directory)
         return None
+
+    def _stage_templates(self, data: bytes, changes: Sequence[Change], directory: str) -> bytes:
+        """Copy the new templates to `directory`, and return a configuration that names only these copies.
+
+        amtool must not open other templates, see _check_original. Alertmanager checks them when it reloads.
+        """
+        config = load_json(data[len(HEADER) :])
+        if "templates" not in config:
+            return data
+        copies = []
+        for change in changes:
+            if change.after and change.path in config["templates"]:
+                copies.append(os.path.join(directory, os.path.basename(change.path)))
+                put(copies[-1], change.after._replace(mode=0o600))
+        return serialize_config({**config, "templates": copies})
 
     def _check_original(self, original: Content) -> Optional[str]:
         # amtool opens every template that the file names, and quotes the content in its errors. A user who can change

@@ -6,6 +6,10 @@ alertmanager_routes_critical: []
 alertmanager_routes_watchdog: []
 alertmanager_routes_secrets: {}
 alertmanager_routes_smtp: {}
+alertmanager_routes_config: {}
+alertmanager_routes_templates: {}
+alertmanager_routes_mute_time_intervals: {}
+alertmanager_routes_replace: false
 alertmanager_routes_install: false
 alertmanager_routes_peers: []
 alertmanager_routes_config_file: /etc/prometheus/alertmanager.yml

@@ -48,6 +48,26 @@ argument_specs:
           C(require_tls), and C(auth_password_secret) (the name of an entry in O(alertmanager_routes_secrets)).
         type: dict
         default: {}
+      alertmanager_routes_config:
+        description: >-
+          Your own routes, receivers, inhibit rules, time intervals and global settings, in the syntax of C(alertmanager.yml).
+          See O(custodes.security_dr.alertmanager_config#module:config). Mark Go templates with C(!unsafe).
+        type: dict
+        no_log: true
+        default: {}
+      alertmanager_routes_templates:
+        description: Go templates, keyed by a file name that ends in C(.tmpl). Mark them with C(!unsafe), or use the C(file) lookup.
+        type: dict
+        default: {}
+      alertmanager_routes_mute_time_intervals:
+        description: >-
+          Names of the time intervals during which the role's routes send nothing. The keys are C(default) and C(critical), and each value is a list.
+        type: dict
+        default: {}
+      alertmanager_routes_replace:
+        description: Whether to replace a configuration that the role did not write, although O(alertmanager_routes_config) has no C(route).
+        type: bool
+        default: false
       alertmanager_routes_install:
         description: Whether to install Alertmanager from the distribution's package.
         type: bool

@@ -41,6 +41,10 @@ def build(secrets: Secrets | None = None, **overrides: Any) -> dict[str, Any]:
     return build_alertmanager_config({**options, **overrides}, secrets or Secrets(SECRETS, "/secrets"))
 
 
+def without_test_routes(config: dict[str, Any]) -> list[dict[str, Any]]:
+    return [route for route in config["route"]["routes"] if "delivery_test" not in route["matchers"][0]]
+
+
 def with_receiver(**options: Any) -> dict[str, Any]:
     return {"receivers": {**RECEIVERS, "x": options}}
 
@@ -63,8 +67,8 @@ def test_critical_alerts_go_to_all_named_receivers_in_time() -> None:
 
 
 def test_watchdog_goes_to_the_heartbeat_receiver_only() -> None:
-    first, second, *others = build()["route"]["routes"]
-    assert (first["receiver"], first["group_interval"], first["continue"]) == ("beat", "1m", True)
+    first, second, *others = without_test_routes(build())
+    assert (first["receiver"], first["group_interval"], first["continue"]) == ("beat", "30s", True)
     assert second == {"matchers": ['alertname="Watchdog"'], "receiver": "null"}
     assert all("Watchdog" not in json.dumps(route) for route in others)
     assert index_receivers(build())["beat"] == {"url": "https://hc.example.com/ping", "send_resolved": False}
@@ -73,18 +77,26 @@ def test_watchdog_goes_to_the_heartbeat_receiver_only() -> None:
 def test_each_prometheus_can_have_its_own_heartbeat() -> None:
     """If two servers share a URL, the heartbeat of one server hides an outage of the other."""
     heartbeats = {name: {**RECEIVERS["beat"], "prometheus": name} for name in ("mon-1", 'mon"2')}
-    first, second, null, *_others = build(receivers={**RECEIVERS, **heartbeats}, watchdog=[*heartbeats])["route"][
-        "routes"
-    ]
+    first, second, null, *_others = without_test_routes(
+        build(receivers={**RECEIVERS, **heartbeats}, watchdog=[*heartbeats])
+    )
     assert (first["receiver"], first["matchers"]) == ("mon-1", ['alertname="Watchdog"', 'prometheus="mon-1"'])
     assert second["matchers"] == ['alertname="Watchdog"', r'prometheus="mon\"2"']
     assert null["matchers"] == ['alertname="Watchdog"']
 
 
-def test_a_heartbeat_is_repeated_at_every_group_interval() -> None:
-    """If repeat_interval equals group_interval, Alertmanager sends only every second heartbeat."""
-    route = build()["route"]["routes"][0]
-    assert parse_seconds(route["repeat_interval"]) < parse_seconds(route["group_interval"]) == 60
+def test_a_heartbeat_is_repeated_every_minute() -> None:
+    """Alertmanager repeats a notification at the first group_interval after repeat_interval has passed."""
+    route = without_test_routes(build())[0]
+    interval = parse_seconds(route["group_interval"])
+    assert (parse_seconds(route["repeat_interval"]) // interval + 1) * interval == 60
+
+
+def test_a_hanging_receiver_is_reported_within_two_minutes() -> None:
+    """Two notifications time out. Scrape, evaluation, `for` and group_wait take 10 s each, and a second peer 15 s."""
+    config = build(config={"route": {"receiver": "chat"}})
+    for route in without_test_routes(config):
+        assert 2 * parse_seconds({**config["route"], **route}["group_interval"]) + 4 * 10 + 15 <= 120
 
 
 def test_only_secrets_that_a_receiver_uses_become_files() -> None:
@@ -131,7 +143,7 @@ class AllSecrets(dict[str, str]):
 
 def test_examples_in_the_guide_are_valid() -> None:
     text = GUIDE.read_text()
-    (block,) = re.findall(r"^```yaml\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
+    block, *_others = re.findall(r"^```yaml\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     (play,) = yaml.safe_load(block)
     options = {name.removeprefix("alertmanager_routes_"): value for name, value in play["roles"][0]["vars"].items()}
     examples = re.findall(r"^\|[^|]+\| `(\{type: .*?\})`", text, re.MULTILINE)
@@ -149,7 +161,7 @@ def test_examples_in_the_guide_are_valid() -> None:
 def test_inhibit_rules_name_existing_alerts() -> None:
     alerts = set(re.findall(r"alert: (\w+)", RULES.read_text()))
     for rule in build()["inhibit_rules"]:
-        for matcher in (*rule["source_matchers"], *rule["target_matchers"]):
+        for matcher in (rule["source_matchers"][0], rule["target_matchers"][0]):
             alert_names = set(re.fullmatch(r'alertname=~?"(.+)"', matcher)[1].split("|"))  # type: ignore[index]
             assert alert_names <= alerts
 

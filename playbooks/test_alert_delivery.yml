@@ -1,0 +1,71 @@
+---
+# Send a test alert to every receiver of every Alertmanager instance. This pages people, so the playbook asks first.
+#
+#   ansible-playbook -i inventory custodes.security_dr.test_alert_delivery
+#
+# alert_delivery_confirm  true skips the question. Default: false.
+# alert_delivery_receivers  names of the receivers to test. Default: all.
+# alert_delivery_skip  names of the receivers not to test.
+# alert_delivery_verify  receiver APIs to search for the alert, in the format of the `verify` option of alertmanager_delivery_test.
+# alert_delivery_peer_timeout  Alertmanager's --cluster.peer-timeout in seconds. Default: 15.
+#
+# With --check, the playbook only lists the receivers. See docs/guides/alert-routes.md.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_any_host_in: ["{{ monitoring_alertmanager_hosts | default('alertmanager') }}"]
+
+- name: Test the delivery from each Alertmanager
+  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
+  hosts: "{{ monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts) | default('alertmanager') }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  module_defaults:
+    custodes.security_dr.alertmanager_delivery_test:
+      url: "{{ alertmanager_routes_url | default('http://127.0.0.1:9093') }}"
+      ca_cert: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
+      receivers: "{{ alert_delivery_receivers | default([]) }}"
+      skip: "{{ alert_delivery_skip | default([]) }}"
+      verify: "{{ alert_delivery_verify | default([]) }}"
+      peer_timeout: "{{ alert_delivery_peer_timeout | default(15) }}"
+  tasks:
+    - name: List the receivers
+      custodes.security_dr.alertmanager_delivery_test:
+      check_mode: true
+      changed_when: false
+      register: __alert_delivery_plan
+
+    - name: Show the receivers
+      ansible.builtin.debug:
+        msg: "{{ __alert_delivery_plan.summary }}"
+
+    - name: Send the test alerts after confirmation
+      when: not ansible_check_mode
+      block:
+        - name: Ask for confirmation
+          ansible.builtin.pause:
+            prompt: Each planned receiver gets one critical test alert from each instance. This pages people. Type yes to continue
+          when: not alert_delivery_confirm | default(false) | bool
+          register: __alert_delivery_answer
+
+        - name: Fail without confirmation
+          ansible.builtin.assert:
+            that: alert_delivery_confirm | default(false) | bool or __alert_delivery_answer.user_input | default('') == 'yes'
+            fail_msg: The test was not confirmed. No alert was sent. Type yes, or set alert_delivery_confirm=true.
+            quiet: true
+
+        - name: Send a test alert to each receiver
+          custodes.security_dr.alertmanager_delivery_test:
+            confirm: true
+          register: __alert_delivery_result
+
+        - name: Show the result for each receiver
+          ansible.builtin.debug:
+            msg: "{{ __alert_delivery_result.summary }}"

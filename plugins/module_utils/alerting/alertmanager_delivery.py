@@ -1,0 +1,267 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the delivery to each receiver of a running Alertmanager, one receiver at a time.
+
+Alertmanager has no API for the result of a notification, and its counters are shared by all receivers of a type. The
+test therefore reports a result only if the counters allow no other explanation. Alertmanager instances do not share
+alerts, so only the instance that gets a test alert sends its notification.
+
+Sources: Alertmanager's API v2 (api/v2/openapi.yaml); its RetryStage in notify/ for the meaning of the counters.
+"""
+
+from __future__ import annotations
+
+import re
+import secrets
+import time
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple, Optional
+from urllib.parse import quote
+
+from ..host.untrusted import DataError, check_types, check_value_count, load_json
+from .alertmanager_own import HEARTBEAT_ALERTS, TEST_LABEL, TEST_SECONDS, encode_receiver
+from .alerts import Alertmanager, Receiver, Send, wait_for
+from .errors import AlertingError
+
+ALERT_NAME = "DeliveryTest"
+ALERT_SECONDS = 900
+"""A test alert expires after this time, even if the test is killed."""
+MARGIN_SECONDS = 2
+"""Allowance for the delay between a timer of Alertmanager and the change of a counter."""
+PASSED = ("seen", "accepted")
+DETAILS = {
+    "seen": "The receiver's API lists the test alert.",
+    "accepted": "The service accepted the notification. The test did not check that it reached a person.",
+    "not_seen": "The service accepted the notification, but the receiver's API does not list the test alert.",
+    "failed": f"A notification was rejected, or not accepted within {TEST_SECONDS} s. See Alertmanager's log.",
+    "inconclusive": "A notification of this type failed or is pending, but it may belong to another alert. See "
+    "Alertmanager's log, and repeat the test.",
+    "suppressed": "A silence or an inhibit rule suppresses the test alert.",
+    "unreachable": "No test route leads to this receiver. The role alertmanager_routes adds a test route only if "
+    "another route uses the receiver, and if the receiver is not a heartbeat.",
+    "heartbeat": "Not tested, because a test alert would reset the dead man's switch.",
+    "skipped": "Not tested, as requested.",
+    "planned": "A test alert would be sent.",
+}
+
+_STATUS = {"config": {"original": str}, "cluster": {"name": str, "status": str, "peers": [{"name": str}]}}
+_ALERTS = [{"receivers": [{"name": str}], "status": {"state": str}}]
+_SAMPLE = re.compile(r"^alertmanager_(notification\w*)_total\{(.*)\} ([\d.e+]+)$", re.MULTILINE)
+
+
+class Counts(NamedTuple):
+    """Numbers of notifications of one receiver type."""
+
+    started: float
+    accepted: float
+    failed: float
+
+    @property
+    def pending(self) -> float:
+        """Notifications in progress, plus all resolved notifications that `send_resolved: false` has dropped."""
+        return self.started - self.accepted - self.failed
+
+
+def judge(kind: str, expected: int, before: Counts, after: Counts, timed_out: bool) -> Optional[str]:
+    """Return the result for `expected` notifications that began after `before`, or None if it is too early.
+
+    Args:
+        timed_out: whether Alertmanager has canceled the test's notifications that got no response.
+    """
+    started, accepted, failed = (new - old for old, new in zip(before, after))
+    is_clean = min(started, accepted) >= expected and failed == 0
+    if is_clean and after.pending == 0:
+        return "accepted"
+    if not timed_out:
+        return None
+    # Alertmanager may wait for a mail server without any time limit.
+    if is_clean and (kind != "email" or after.pending <= before.pending):
+        return "accepted"
+    return "failed" if accepted < expected else "inconclusive"
+
+
+def count_integrations(config: str) -> list[Counter[str]]:
+    """Return the number of integrations by type for each receiver, from the normalized YAML of /api/v2/status."""
+    section = re.search(r"^receivers:\n((?:[- ].*\n|\n)*)", config, re.MULTILINE)
+    receivers = re.split(r"(?m)^- ", section[1])[1:] if section else []
+    pattern = re.compile(r"^  (\w+)_configs:\n((?:  [- ].*\n|\n)*)", re.MULTILINE)
+    return [
+        Counter({kind: len(re.findall(r"(?m)^  - ", items)) for kind, items in pattern.findall(receiver)})
+        for receiver in receivers
+    ]
+
+
+def find_timed_receivers(config: str) -> set[str]:
+    """Return the names, without quotes, of the receivers of routes with time intervals. See count_integrations."""
+    names, by_depth = set(), {0: ""}
+    parts = re.split(r"(?m)^([ -]+)continue: ", config)
+    # Each route lists its receiver, if it has one, and its intervals before `continue`, and its children after it.
+    for text, indent in zip(parts[::2], parts[1::2]):
+        own = re.search(r"(?m)^[ -]+receiver: (.*)", text)
+        by_depth[len(indent)] = re.sub("['\"]", "", own[1]) if own else by_depth.get(len(indent) - 2, "")
+        if re.search(r"(?m)^[ -]+(mute|active)_time_intervals:", text):
+            names.add(by_depth[len(indent)])
+    return names
+
+
+class DeliveryTest:
+    """The delivery test of one Alertmanager instance. Its methods raise AlertingError.
+
+    Args:
+        send: sends a request.
+        url: the address to show in error messages.
+        peer_timeout: Alertmanager's --cluster.peer-timeout, in seconds.
+    """
+
+    def __init__(
+        self,
+        send: Send,
+        url: str,
+        peer_timeout: float = 15.0,
+        sleep: Callable[[float], None] = time.sleep,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._send, self._url, self._sleep, self._clock = send, url, sleep, clock
+        self._alertmanager = Alertmanager(send, url)
+        self._firing: list[tuple[dict[str, str], float]] = []
+        self._process: Optional[list[str]] = None
+        status = self._get("/api/v2/status", _STATUS)
+        self._config = (status.get("config") or {}).get("original") or ""
+        cluster = status.get("cluster") or {}
+        if cluster.get("status") == "settling":
+            raise AlertingError(f"Cannot test {url}: its cluster is still settling. No alert was sent. Try again.")
+        # Each instance waits for the instances before it in the order of their names.
+        earlier = [peer for peer in cluster.get("peers") or [] if str(peer.get("name")) < str(cluster.get("name"))]
+        self._delay = peer_timeout * len(earlier)
+
+    def plan(self, only: Sequence[str] = (), skip: Sequence[str] = ()) -> list[dict[str, Any]]:
+        """Return one result for each receiver that has an integration. The result `planned` marks those to test."""
+        names = [str(item.get("name")) for item in self._get("/api/v2/receivers", [{"name": str}])]
+        integrations = count_integrations(self._config)
+        if not names or len(names) != len(integrations):
+            raise AlertingError(f"Cannot find the receivers in {self._url}/api/v2/status. No alert was sent.")
+        if unknown := sorted({*only, *skip} - set(names)):
+            raise AlertingError(
+                f"{self._url} has no receiver {unknown[0]}. No alert was sent. Its receivers: {', '.join(names)}."
+            )
+        beats = self._find_alerts(f'alertname=~"{"|".join(HEARTBEAT_ALERTS)}"')
+        heartbeats = {name for alert in beats for name in _list_receivers(alert)}
+        timed = find_timed_receivers(self._config)
+        results: list[dict[str, Any]] = []
+        for name, kinds in zip(names, integrations):
+            result = "planned" if f'- {TEST_LABEL}="{encode_receiver(name)}"\n' in self._config else "unreachable"
+            result = "heartbeat" if name in heartbeats else result
+            result = "skipped" if name in skip or (only and name not in only) else result
+            if kinds:
+                items = [{"type": kind, "count": count, "result": result} for kind, count in kinds.items()]
+                results.append({"name": name, "result": result, "detail": DETAILS[result], "integrations": items})
+                results[-1]["has_time_intervals"] = name.replace("'", "") in timed
+        return results
+
+    def run(self, plan: Sequence[dict[str, Any]], apis: Mapping[str, Receiver], wait: float) -> None:
+        """Test the planned receivers and update `plan`. Wait up to `wait` seconds for each receiver API in `apis`."""
+        try:
+            for item in plan:
+                if item["result"] == "planned":
+                    self._test(item, apis.get(item["name"]), wait)
+        finally:
+            # Resolve the alerts only now, because their notifications would disturb the counters.
+            while self._firing:
+                self._resolve_last()
+
+    def _test(self, item: dict[str, Any], api: Optional[Receiver], wait: float) -> None:
+        marker, since = f"test{secrets.token_hex(8)}", time.time() - 1
+        labels = {"alertname": ALERT_NAME, "severity": "critical", TEST_LABEL: encode_receiver(item["name"])}
+        results = self._notify(item, {**labels, "test_id": marker}, since)
+        for integration in item["integrations"]:
+            integration["result"] = results[integration["type"]]
+        result = next((name for name in ("failed", "inconclusive") if name in results.values()), min(results.values()))
+        problem = ""
+        # The receiver's API proves one delivery, which settles the result only if the receiver has one integration.
+        is_single = sum(integration["count"] for integration in item["integrations"]) == 1
+        if api and (result == "accepted" or (result == "inconclusive" and is_single)):
+            found, _seconds, problem = wait_for(lambda: api.find_alert(marker, since), wait, self._sleep, self._clock)
+            result = "seen" if found else "not_seen" if result == "accepted" else result
+            if is_single:
+                item["integrations"][0]["result"] = result
+        item.update(result=result, detail=f"{DETAILS[result]} {problem}".strip(), marker=marker)
+        if result in ("failed", "inconclusive"):
+            # Alertmanager is already retrying. Its failure must not count against the next receiver.
+            self._resolve_last()
+            self._sleep(2 * self._delay + TEST_SECONDS + MARGIN_SECONDS)
+
+    def _notify(self, item: Mapping[str, Any], labels: dict[str, str], since: float) -> dict[str, str]:
+        """Send the test alert. Return the result for each integration type."""
+        expected = {integration["type"]: integration["count"] for integration in item["integrations"]}
+        before = self._read_counts(item["name"], expected)
+        self._firing.append((labels, since))
+        summary = f"Delivery test {labels['test_id']} for the receiver {item['name']}. No action is needed."
+        self._alertmanager.post(labels, {"summary": summary, "description": summary}, since, since + ALERT_SECONDS)
+        start_time = self._clock() + self._delay
+        results: dict[str, str] = {}
+        while len(results) < len(expected):
+            alerts = self._find_alerts(f'test_id="{labels["test_id"]}"')
+            if not alerts or _list_receivers(alerts[0]) != [item["name"]]:
+                return dict.fromkeys(expected, "unreachable")
+            if (alerts[0].get("status") or {}).get("state") == "suppressed":
+                return dict.fromkeys(expected, "suppressed")
+            elapsed = self._clock() - start_time
+            if elapsed >= MARGIN_SECONDS:
+                after, timed_out = self._read_counts(item["name"], expected), elapsed >= TEST_SECONDS + MARGIN_SECONDS
+                for kind in expected.keys() - results.keys():
+                    if result := judge(kind, expected[kind], before[kind], after[kind], timed_out):
+                        results[kind] = result
+            self._sleep(0.25)
+        return results
+
+    def _resolve_last(self) -> None:
+        labels, since = self._firing.pop()
+        try:
+            self._alertmanager.post(labels, {"summary": "The delivery test has ended."}, since, since + 0.001)
+        except AlertingError as error:
+            raise AlertingError(f"{error} The {ALERT_NAME} alerts expire within {ALERT_SECONDS} s.") from error
+
+    def _read_counts(self, receiver: str, kinds: Mapping[str, int]) -> dict[str, Counts]:
+        status, text = self._send("GET", "/metrics")
+        process = re.findall(r"(?m)^process_start_time_seconds (\S+)$", text)
+        if status != 200 or not _SAMPLE.search(text):
+            raise AlertingError(f"{self._url}/metrics returned HTTP {status} without notification counters.")
+        if self._process not in (None, process):
+            raise AlertingError(
+                f"Cannot finish the test: {self._url} has restarted, or it is the address of several instances. Test "
+                "each instance at its own address."
+            )
+        self._process = process
+        # Only the feature flag receiver-name-in-metrics adds this label.
+        own = 'receiver_name="' + receiver.replace("\\", "\\\\").replace('"', '\\"') + '"'
+        counts = {}
+        for kind in kinds:
+            sums: Counter[str] = Counter()
+            for name, labels, value in _SAMPLE.findall(text):
+                if f'integration="{kind}"' in labels and (own in labels or "receiver_name=" not in labels):
+                    sums[name] += int(float(value))
+            accepted = sums["notification_requests"] - sums["notification_requests_failed"]
+            counts[kind] = Counts(sums["notifications"], accepted, sums["notifications_failed"])
+        return counts
+
+    def _find_alerts(self, matcher: str) -> Any:
+        return self._get(f"/api/v2/alerts?filter={quote(matcher)}", _ALERTS)
+
+    def _get(self, path: str, shape: Any) -> Any:
+        status, body = self._send("GET", path)
+        try:
+            check_value_count(body)
+            value = load_json(body)
+            check_types(value, shape)
+        except (ValueError, DataError):
+            value = None
+        if status != 200 or value is None:
+            # The response is not quoted, because the status of Alertmanager 0.25 contains webhook URLs.
+            raise AlertingError(f"{self._url}{path} returned HTTP {status} without valid data. Is this Alertmanager?")
+        return value
+
+
+def _list_receivers(alert: Mapping[str, Any]) -> list[str]:
+    return [receiver.get("name") for receiver in alert.get("receivers") or []]

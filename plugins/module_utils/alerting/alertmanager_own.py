@@ -1,0 +1,140 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Prepare the operator's part of Alertmanager's configuration, which is in Alertmanager's own syntax.
+
+Sources: Alertmanager's documentation, "Configuration"; its CHANGELOG.md for the version that added each receiver type.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any
+from urllib.parse import quote
+
+from .errors import AlertingError
+
+ADDED_IN = {"msteams": 26, "msteamsv2": 28, "jira": 28, "rocketchat": 28, "incidentio": 29, "mattermost": 30}
+"""The minor version that added each receiver type. Alertmanager 0.25 has all other types."""
+HEARTBEAT_ALERTS = ("Watchdog", "DeadMansSwitch")
+"""The usual names of an alert that always fires."""
+TEST_LABEL = "delivery_test"
+"""The label that routes the alert of a delivery test to one receiver."""
+TEST_SECONDS = 15
+"""The group_interval of a test route, after which Alertmanager counts an unanswered notification as failed."""
+
+_LISTS = {"receivers": dict, "inhibit_rules": dict, "templates": str}
+
+
+def resolve_own_config(config: Mapping[str, Any], resolve: Callable[[str, str], str]) -> dict[str, Any]:
+    """Return a copy without empty sections, in which `resolve(key, NAME)` replaces each ``key: {secret: NAME}``.
+
+    Checks only the structure that this package reads; amtool checks the rest. Raises AlertingError.
+    """
+    own: dict[str, Any] = _resolve({key: value for key, value in config.items() if value}, "", resolve)
+    for key, kind in _LISTS.items():
+        _check_list(own.get(key, []), kind, key)
+    for key in ("global", "route"):
+        if not isinstance(own.get(key, {}), dict):
+            raise AlertingError(f"'{key}' in 'config' must be a dictionary, as in alertmanager.yml.")
+    if not all(isinstance(receiver.get("name"), str) for receiver in own.get("receivers", [])):
+        raise AlertingError("Each receiver in 'config' needs a name that is a string. Write the name null in quotes.")
+    return own
+
+
+def _resolve(value: Any, key: str, resolve: Callable[[str, str], str]) -> Any:
+    if isinstance(value, list):
+        return [_resolve(item, key, resolve) for item in value]
+    if not isinstance(value, Mapping):
+        return value
+    if list(value) == ["secret"]:
+        return resolve(key, str(value["secret"]))
+    return {name: _resolve(item, str(name), resolve) for name, item in value.items()}
+
+
+def _check_list(value: Any, kind: type, key: str) -> list[Any]:
+    if not isinstance(value, list) or not all(isinstance(item, kind) for item in value):
+        items = "strings" if kind is str else "dictionaries"
+        raise AlertingError(f"'{key}' in 'config' must be a list of {items}, as in alertmanager.yml.")
+    return value
+
+
+def list_integrations(receiver: Mapping[str, Any]) -> list[str]:
+    """Return the types that a receiver in Alertmanager's syntax uses, such as ``webhook``."""
+    return [key.removesuffix("_configs") for key, value in receiver.items() if key.endswith("_configs") and value]
+
+
+def check_receiver_types(receivers: Sequence[Mapping[str, Any]], minor: int) -> None:
+    """Raise AlertingError if Alertmanager 0.`minor` does not have the type of a receiver."""
+    problems = [
+        f"the receiver {receiver['name']} uses {kind}_configs, which needs Alertmanager 0.{ADDED_IN[kind]} or newer"
+        for receiver in receivers
+        for kind in list_integrations(receiver)
+        if ADDED_IN.get(kind, 0) > minor
+    ]
+    if problems:
+        raise AlertingError(
+            f"Cannot configure Alertmanager: amtool has version 0.{minor}, but {'; '.join(problems)}. Nothing was "
+            "changed. Upgrade Alertmanager and amtool, or use another receiver type."
+        )
+
+
+def _describe_matchers(section: Mapping[str, Any], prefix: str = "") -> str:
+    """Return the matchers of all three syntaxes as one text, without quotes and spaces."""
+    parts = [section.get(f"{prefix}{key}") for key in ("matchers", "match", "match_re")]
+    return re.sub(r'[\\" ]', "", json.dumps(parts, default=str)).replace(":", "=")
+
+
+def _add_matchers(section: Mapping[str, Any], key: str, matchers: Sequence[str]) -> dict[str, Any]:
+    return {**section, key: [*_check_list(section.get(key) or [], str, key), *matchers]}
+
+
+def _walk(route: Mapping[str, Any], receiver: str = "", heartbeat: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the receiver of each route, and the heartbeat alert that the route selects or ""."""
+    receiver = str(route.get("receiver") or receiver)
+    match = re.search(rf"alertname=~?[^,]*?\b({'|'.join(HEARTBEAT_ALERTS)})\b", _describe_matchers(route))
+    heartbeat = match[1] if match else heartbeat
+    yield receiver, heartbeat
+    for child in _check_list(route.get("routes") or [], dict, "routes"):
+        yield from _walk(child, receiver, heartbeat)
+
+
+def guard_route(route: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the operator's routing tree as a branch that consumes no alert, and gets Watchdog only if it asks."""
+    wants_watchdog = any(heartbeat == "Watchdog" for _receiver, heartbeat in _walk(route))
+    return {**_add_matchers(route, "matchers", [] if wants_watchdog else ['alertname!="Watchdog"']), "continue": True}
+
+
+def guard_inhibit_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the operator's rule with matchers that prevent accidents. Each added matcher only narrows the rule."""
+    targets = ['alertname!="Watchdog"']
+    if not re.search(r"alertname=~?\(?\w|severity=~?[^,]*critical", _describe_matchers(rule, "target_")):
+        targets.append('severity!="critical"')
+    # Alertmanager considers a label equal if both alerts lack it. Alerts from hosts have a cluster but no namespace.
+    equal = _check_list(rule.get("equal") or [], str, "equal")
+    targets += [f'{label}!=""' for label in ("cluster", "namespace") if label in equal][:1]
+    return _add_matchers(_add_matchers(rule, "target_matchers", targets), "source_matchers", [f'{TEST_LABEL}=""'])
+
+
+def encode_receiver(name: str) -> str:
+    """Return the value of TEST_LABEL for a receiver. It needs no quoting in a matcher or in YAML."""
+    return quote(name, safe="")
+
+
+def build_test_routes(routes: Sequence[Mapping[str, Any]], receivers: Sequence[Mapping[str, Any]]) -> list[Any]:
+    """Return a route for the delivery test of each receiver that `routes` use, unless it gets a heartbeat."""
+    found = list(_walk({"routes": list(routes)}))
+    names = {name for name, _heartbeat in found} - {name for name, heartbeat in found if heartbeat}
+    return [
+        {
+            "matchers": [f'{TEST_LABEL}="{encode_receiver(receiver["name"])}"'],
+            "receiver": receiver["name"],
+            "group_by": ["..."],
+            "group_wait": "0s",
+            "group_interval": f"{TEST_SECONDS}s",
+        }
+        for receiver in receivers
+        if receiver["name"] in names and list_integrations(receiver)
+    ]

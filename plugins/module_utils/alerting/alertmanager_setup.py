@@ -1,0 +1,90 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Apply the options of the module alertmanager_config: build the configuration, check it, and install it."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from ..host.owned_files import Change
+from .alertmanager import Secrets, build_alertmanager_config, describe_exposed_urls, read_minor_version
+from .alertmanager_files import AlertmanagerServer, ConfigFiles, format_for_diff, serialize_config
+from .alertmanager_own import check_receiver_types
+from .errors import AlertingError
+
+Run = Callable[[Sequence[str]], tuple[int, str]]
+"""Runs a command, and returns its exit code and output. Raises AlertingError if the program does not exist."""
+
+
+def configure(options: Mapping[str, Any], run: Run, warn: Callable[[str], None], check_mode: bool) -> dict[str, Any]:
+    """Return the module's result. Raises AlertingError and FileError."""
+    if options["state"] == "absent" and not Path(options["dest"]).parent.is_dir():
+        return {"changed": False, "changed_files": [], "reloaded": False, "diff": []}
+    server = AlertmanagerServer(options["url"], options["ca_cert"]) if options["reload"] else None
+    files = ConfigFiles(
+        options["dest"], options["group"], lambda path: run([options["amtool"], "check-config", path]), server
+    )
+    changes = _plan_install(options, files, run, warn) if options["state"] == "present" else files.plan_removal()
+    if warning := files.check(changes):
+        warn(warning)
+    # An interrupted run may have written the files without reloading Alertmanager.
+    stale = (bool(changes) or options["state"] == "present") and files.needs_reload(changes)
+    changed = bool(changes) or stale
+    if changed and not check_mode:
+        files.apply(changes)
+    return {
+        "changed": changed,
+        "changed_files": [change.path for change in changes],
+        "reloaded": changed and server is not None,
+        "diff": [_diff(change, change.path == options["dest"]) for change in changes],
+    }
+
+
+def _plan_install(
+    options: Mapping[str, Any], files: ConfigFiles, run: Run, warn: Callable[[str], None]
+) -> list[Change]:
+    secrets = Secrets(options["secrets"], files.secrets_directory)
+    config = build_alertmanager_config(options, secrets)
+    read_version = cache(lambda: run([options["amtool"], "--version"])[1])
+    own_receivers = options["config"].get("receivers") or []
+    if own_receivers and (minor := read_minor_version(read_version)):
+        check_receiver_types(own_receivers, minor)
+    if warning := describe_exposed_urls(options["receivers"], read_version, own_receivers):
+        warn(warning)
+    for name, text in options["templates"].items():
+        if not isinstance(text, str):
+            raise AlertingError(f"The template {name} is not a string. Mark a template in a variable with !unsafe.")
+    dest, foreign = options["dest"], files.find_foreign_config()
+    if foreign and not _is_packaged(dest, foreign, run):
+        if not options["replace"] and not options["config"].get("route"):
+            raise AlertingError(
+                f"Cannot write {dest}: this module did not write the existing file, and its routes and receivers "
+                "would stop working. Nothing was changed. To keep them, put the content of the file into 'config' "
+                "(alertmanager_routes_config). To discard them, set 'replace' (alertmanager_routes_replace) to true."
+            )
+        warn(f"The module replaces {dest}, and keeps a copy as {dest}.orig. Only the settings in 'config' stay active.")
+    contents = {name: secrets.value(name, "This") for name in sorted(secrets.used)}
+    return files.plan_install(serialize_config(config), {**contents, **options["templates"]})
+
+
+def _is_packaged(path: str, data: bytes, run: Run) -> bool:
+    """Return whether the file is the unchanged example of the Debian or Ubuntu package."""
+    try:
+        _code, output = run(["dpkg-query", "--show", "--showformat=${Conffiles}", "prometheus-alertmanager"])
+    except AlertingError:
+        return False
+    return f" {path} {hashlib.md5(data, usedforsecurity=False).hexdigest()}" in output
+
+
+def _diff(change: Change, config: bool) -> dict[str, str]:
+    before, after = (
+        (format_for_diff(change.before), format_for_diff(change.after))
+        if config
+        else tuple("" if content is None else "(not shown)\n" for content in (change.before, change.after))
+    )
+    return {"before_header": change.path, "after_header": change.path, "before": before, "after": after}
