@@ -76,7 +76,7 @@ def _record(drill: Drill, options: dict[str, Any], now: datetime) -> dict[str, A
         if options["failed_task"] is not None:
             result = part.merge(result, part.result_from_failure(options["failed_task"]))
         if options["fault_task"] is not None:
-            result = part.merge(result, part.result_from_fault(options["fault_task"], result.get("fault")))
+            result = part.merge_fault(result, options["fault_task"])
         return part.merge(result, options["result"] or {})
 
     result = drill.update_part(update)

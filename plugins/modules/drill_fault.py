@@ -20,6 +20,7 @@ description:
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
+  - custodes.security_dr.stop_condition
 attributes:
   check_mode:
     support: full
@@ -133,6 +134,7 @@ fault:
     - Details of the fault. Times are in UTC.
     - C(rolled_back_by) is C(drill) if this module rolled the fault back, C(timer) if the rollback timer ran first, or
       C(other) if the service recovered before either rollback ran.
+      It is C(stop_condition) if O(stop_condition) was met.
     - For O(commands), C(description) shows the inject command only up to its first option or script.
     - Null in check mode, and if there was no fault to roll back.
   returned: always
@@ -143,12 +145,23 @@ fault:
     confirmed_at: "2026-11-27T09:00:01.200Z"
     rolled_back_at: null
     rolled_back_by: null
+stop_reason:
+  description: Reason why the fault ended early, or why its alerts were not checked. Do not inject further faults.
+  returned: if O(stop_condition) was met
+  type: str
+  sample: "an unexpected alert is firing: VaultDown (instance=vault-1:8200)"
+stopped:
+  description: Whether O(stop_condition) was met. The message has the reason.
+  returned: if the module fails and O(stop_condition) was met
+  type: bool
+  sample: true
 """
 
 from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault, systemd_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
@@ -175,6 +188,7 @@ def main() -> None:
                 },
             },
             "commands": {"type": "dict", "options": {"inject": _COMMAND, "rollback": _COMMAND, "check": _COMMAND}},
+            "stop_condition": {"type": "dict", "options": stop_condition.SPEC},
             "rollback_after": {"type": "float", "default": 600.0},
             "wait": {"type": "float", "default": 60.0},
             "directory": {"type": "path", "default": str(faults.DIRECTORY)},
@@ -190,13 +204,17 @@ def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     injector = faults.FaultInjector(Path(options["directory"]))
     fault = _from_options(options)
-    if module.check_mode and options["state"] == "injected":
-        return {"changed": injector.would_inject(fault), "fault": None}
-    if module.check_mode:
+    if options["state"] == "rolled_back" and module.check_mode:
         return {"changed": injector.state(fault.name) is not None, "fault": None}
-    if options["state"] == "injected":
-        return injector.inject(fault, options["rollback_after"], options["wait"])
-    return injector.roll_back(fault, options["wait"])
+    if options["state"] == "rolled_back":
+        return injector.roll_back(fault, options["wait"])
+    settings = options["stop_condition"]
+    condition = stop_condition.StopCondition(settings, options["kubernetes"]) if settings else None
+    if not module.check_mode:
+        return injector.inject(fault, options["rollback_after"], options["wait"], condition)
+    if condition:
+        condition.check_reachable()
+    return {"changed": injector.would_inject(fault), "fault": None}
 
 
 def _from_options(options: dict[str, Any]) -> Fault:

@@ -68,8 +68,10 @@ def join_findings(record: dict[str, Any]) -> str:
 
 @pytest.mark.usefixtures("dr_cluster")
 def test_rehearsal_stops_nothing_and_passes(site: DrillLab, tmp_path: Path) -> None:
-    run = site.playbook(dr_drill_records=str(tmp_path)).run()
+    heartbeats = {mode: {"url": f"{site.lab.receiver.http}/ping-{mode}"} for mode in ("rehearsal", "drill")}
+    run = site.playbook(dr_drill_records=str(tmp_path), dr_drill_heartbeats=heartbeats).run()
     assert run.rc == 0, run.output
+    assert [len(site.lab.receiver.arrived(f"ping-{mode}")) for mode in heartbeats] == [1, 0]
     record = read_newest_record(tmp_path)
     assert (record["mode"], record["outcome"], record["verdict"]) == ("rehearsal", "completed", "passed")
     assert [part["name"] for part in record["parts"]] == site.parts
@@ -241,9 +243,11 @@ def test_fault_without_effect_and_lost_alert_fail_their_parts(site: DrillLab, tm
         "dr_drill_fault_wait": 1,
         "dr_drill_receiver": {"type": "webhook", "url": f"{site.lab.receiver.http}/control/nothing"},
         "dr_drill_alerting_objective": 2,
+        "dr_drill_heartbeats": {"drill": {"url": f"{site.lab.receiver.http}/ping"}},
     }
     run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "logs,alerting")
     assert run.rc == 2
+    assert [len(site.lab.receiver.arrived(name)) for name in ("ping", "ping/fail")] == [0, 1]
     record = read_newest_record(tmp_path)
     assert [part["verdict"] for part in record["parts"]] == ["failed", "failed"]
     assert "The fault had no effect and was rolled back" in join_findings(record)

@@ -15,8 +15,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import requests
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import rollback_timer
+from lab.alertmanager import Alertmanager
 from lab.kubernetes import Kubernetes
 from lab.playbook import ROOT
 from lab.processes import wait_for
@@ -123,6 +125,24 @@ def test_rehearse_inject_repeat_and_undo(site: Site, kind: str, selector: dict[s
     assert site.fault(state="rolled_back")["fault"]["rolled_back_by"] == "drill"
     assert site.pods() == ["Running"] * 2
     assert site.fault(state="rolled_back")["changed"] is False
+
+
+@pytest.mark.filterwarnings("ignore:.*fork.*:DeprecationWarning")
+def test_unexpected_alert_scales_the_workload_up(site: Site, tmp_path: Path) -> None:
+    site.deploy("statefulset", 1)
+    alertmanager = Alertmanager(tmp_path / "am", "http://127.0.0.1:1")
+    alertmanager.start()
+    try:
+        site.fault(stop_condition={"urls": [alertmanager.url], "target_alerts": [{"alertname": "LokiNotReady"}]})
+        for pod in ("loki-0", "loki-secondary-0"):
+            labels = {"alertname": "LokiNotReady", "namespace": site.namespace, "pod": pod}
+            assert requests.post(f"{alertmanager.url}/api/v2/alerts", json=[{"labels": labels}], timeout=30).ok
+        wait_for("the workload is scaled up", site.replicas)
+        reason = site.fault(state="rolled_back")["stop_reason"]
+    finally:
+        alertmanager.kill()
+    assert reason == f"an unexpected alert is firing: LokiNotReady (namespace={site.namespace}, pod=loki-secondary-0)"
+    assert site.pods() == ["Running"]
 
 
 def test_refusals(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:

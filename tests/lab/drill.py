@@ -175,6 +175,7 @@ class DrillLab:
             "host": "site",
             "become": False,
             "directory": str(self.directory / "faults"),
+            "instances": [url.split("/")[2]],
             "commands": {
                 "inject": [*switch, '{"state": "down"}'],
                 "rollback": [*switch, '{"state": "up"}'],

@@ -51,12 +51,14 @@ class Alertmanager:
         self._send = send
         self._url = url
 
-    def list_active_alerts(self) -> list[dict[str, Any]]:
+    def list_active_alerts(self, *, inhibited: bool = False) -> list[dict[str, Any]]:
         """Return labels, annotations and startsAt of firing alerts that are neither silenced nor inhibited.
 
+        With `inhibited`, the list includes the inhibited alerts.
         Invalid alerts are left out. Raises AlertingError if the request fails or if all alerts are invalid.
         """
-        status, body = self._send("GET", "/api/v2/alerts?active=true&silenced=false&inhibited=false&unprocessed=true")
+        query = f"active=true&silenced=false&inhibited={str(inhibited).lower()}&unprocessed=true"
+        status, body = self._send("GET", f"/api/v2/alerts?{query}")
         alerts = _parse_json(body)
         if status != 200 or not isinstance(alerts, list):
             raise AlertingError(

@@ -10,3 +10,9 @@ from ..errors import CustodesError
 
 class DrillError(CustodesError):
     """A drill operation failed. The message includes the operation, the record or host, and the next step."""
+
+
+class StoppedError(DrillError):
+    """A drill operation failed, and the stop condition of the fault is met. The drill must not continue."""
+
+    fields = {"stopped": True}  # noqa: RUF012 - the base class declares a read-only mapping

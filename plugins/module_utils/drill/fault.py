@@ -6,6 +6,8 @@
 Before the fault is injected, a rollback timer is started on the host: a transient systemd timer, or a background
 process on hosts without systemd. The timer rolls the fault back after a time limit, even if the controller fails.
 The drill_fault module writes NAME.json to the state directory, and the timer writes NAME.rolled-back.
+If the fault has a stop condition, a watcher process rolls it back as soon as the condition is met,
+and writes NAME.stopped.
 """
 
 from __future__ import annotations
@@ -21,16 +23,19 @@ from typing import Any, Optional
 from ..host.files import FileError, explain, is_refusal, parse_json, read_at_most, write_json
 from ..host.paths import open_private_directory, remove_file
 from ..host.untrusted import MAX_BYTES
-from .errors import DrillError
+from . import watcher
+from .errors import DrillError, StoppedError
 from .fault_commands import Fault, Run, run_command
 from .kubernetes_fault import kubernetes_fault
 from .rollback_timer import RollbackTimer
+from .stop_condition import StopCondition
 from .times import format_timestamp
 
 DIRECTORY = Path("/run/custodes-drill")
 _NAME = re.compile(r"[a-z][a-z0-9-]{0,40}\Z")
 _POLL_SECONDS = 0.2
 _RETRY_SECONDS = 2.0
+_WATCH_SECONDS = 1.0
 
 
 class FaultInjector:
@@ -56,15 +61,19 @@ class FaultInjector:
         self._sleep = sleep
         self._timer = RollbackTimer(run, systemd)
 
-    def inject(self, fault: Fault, rollback_after: float, wait: float) -> dict[str, Any]:
+    def inject(
+        self, fault: Fault, rollback_after: float, wait: float, condition: Optional[StopCondition] = None
+    ) -> dict[str, Any]:
         """Start the rollback timer, inject the fault, and wait until it is in effect.
 
         Args:
             rollback_after: seconds until the rollback timer rolls the fault back.
             wait: seconds to wait for the fault to take effect. On timeout, the fault is rolled back immediately.
+            condition: ends the fault early.
 
         Returns:
-            A dict with ``changed`` and ``fault``. ``fault`` has the format that the drill record uses.
+            A dict with ``changed`` and ``fault``. ``fault`` has the format that the drill record uses. If the stop
+            condition is met before the fault is confirmed, the dict also has ``stop_reason``.
 
         Raises:
             DrillError: the service is not healthy, the timer cannot be started, or the fault is not in effect in time.
@@ -75,6 +84,8 @@ class FaultInjector:
             return {"changed": False, "fault": _build_result(saved_state)}
         self.roll_back(fault, wait)
         fault = self.check(fault)
+        if condition:
+            condition.start()
         state = fault.to_state()
         self._delete_state(fault.name)
         self._write_state(fault.name, state)
@@ -87,8 +98,14 @@ class FaultInjector:
         state["injected_at"] = format_timestamp(self._now())
         self._write_state(fault.name, state)
         problem = fault.execute(self._run, fault.inject)
-        if not problem and (problem := self._wait(fault.why_inactive, wait)):
-            problem = f"After {wait:g} s, {problem}"
+        if not problem and condition:
+            problem = self._start_watcher(fault, state, condition)
+        stop_file = self._stop_file(fault.name)
+        if not problem:
+            problem = self._wait(lambda run: "" if stop_file.exists() else fault.why_inactive(run), wait)
+            problem = problem and f"After {wait:g} s, {problem}"
+        if stop_file.exists():
+            return {"changed": True, "fault": _build_result(state), "stop_reason": self._read(stop_file)["stop_reason"]}
         if problem:
             try:
                 self.roll_back(fault, wait)
@@ -118,7 +135,8 @@ class FaultInjector:
         """Roll the fault back, wait until the service is healthy, and stop the rollback timer.
 
         In the result, ``rolled_back_by`` is normally ``drill``. It is ``timer`` if the rollback timer ran first, and
-        ``other`` if the service recovered before either the drill or the timer rolled the fault back.
+        ``other`` if the service recovered before either the drill or the timer rolled the fault back. It is
+        ``stop_condition`` if the watcher ran first. The result has a ``stop_reason`` if the drill must not continue.
 
         Raises:
             DrillError: the rollback fails. The rollback timer stays active.
@@ -130,9 +148,61 @@ class FaultInjector:
             return {"changed": False, "fault": None}
         # Roll back and check the injected fault, even if the options have changed since.
         fault = _restore(fault, state)
-        rolled_back_by = "drill"
+        self._collect_watcher(fault.name, state)
+        if "stop_reason" not in state:
+            return self._roll_back(fault, state, wait)
+        try:
+            return {**self._roll_back(fault, state, wait), "stop_reason": state["stop_reason"]}
+        except DrillError as error:
+            raise StoppedError(f"The stop condition is met: {state['stop_reason']}. {error}") from None
+
+    def _start_watcher(self, fault: Fault, state: dict[str, Any], condition: StopCondition) -> str:
+        """Return the reason why the watcher cannot start, or an empty string."""
+        try:
+            state.update(watcher.start(lambda: self._watch(fault, state, condition)))
+        except OSError as error:
+            return f"Cannot start the process that checks the stop condition: {explain(error)}."
+        self._write_state(fault.name, state)
+        return ""
+
+    def _watch(self, fault: Fault, state: Mapping[str, Any], condition: StopCondition) -> None:
+        def is_injected() -> bool:
+            return self._state_file(fault.name).exists() and not self._timer_file(fault.name).exists()
+
+        while is_injected() and not (reason := condition.poll()):
+            self._sleep(_WATCH_SECONDS)
+        if not is_injected():
+            return
+        # A full disk must not prevent the rollback.
+        with suppress(FileError):
+            write_json(self._stop_file(fault.name), {"stop_reason": reason})
+        while fault.undo(self._run):
+            self._sleep(_RETRY_SECONDS)
+            if not is_injected():
+                return
+        self._timer.stop(fault.name, state)
+        result = {"rolled_back_at": format_timestamp(self._now()), "rolled_back_by": "stop_condition"}
+        write_json(self._stop_file(fault.name), {"stop_reason": reason, **result})
+
+    def _collect_watcher(self, name: str, state: dict[str, Any]) -> None:
+        """Add the watcher's result to the state. End the watcher, unless it is rolling the fault back."""
+        if "watcher_pid" not in state:
+            return
+        stop_file = self._stop_file(name)
+        if not stop_file.exists():
+            if not watcher.stop(state) and not self._timer_file(name).exists():
+                state["stop_reason"] = "the process that checks the alerts during the fault has ended unexpectedly"
+            del state["watcher_pid"]
+            # The state remains for the next attempt if the rollback fails. A full disk must not prevent the rollback.
+            with suppress(FileError):
+                self._write_state(name, state)
+        if stop_file.exists():
+            state.update(self._read(stop_file))
+
+    def _roll_back(self, fault: Fault, state: dict[str, Any], wait: float) -> dict[str, Any]:
+        rolled_back_by = "stop_condition" if self._stop_file(fault.name).exists() else "drill"
         with suppress(DrillError):
-            if "confirmed_at" in state and fault.why_inactive(self._run):
+            if rolled_back_by == "drill" and "confirmed_at" in state and fault.why_inactive(self._run):
                 rolled_back_by = "other"
         timer_file = self._timer_file(fault.name)
         problem = self._wait(fault.undo, wait, _RETRY_SECONDS)
@@ -156,6 +226,7 @@ class FaultInjector:
                 f"{wait:g} s, {problem} Check the service log."
             )
         self._timer.stop(fault.name, state)
+        watcher.stop(state)
         self._delete_state(fault.name)
         return {"changed": True, "fault": _build_result(state)}
 
@@ -196,20 +267,25 @@ class FaultInjector:
     def _timer_file(self, name: str) -> Path:
         return self._directory / f"{name}.rolled-back"
 
+    def _stop_file(self, name: str) -> Path:
+        return self._directory / f"{name}.stopped"
+
     def state(self, name: str) -> Optional[dict[str, Any]]:
         """Return the state of an injected fault, or None if no fault of this name is injected.
 
         Raises:
             FileError: the state cannot be read, or another user could have written its rollback command.
         """
-        path = self._state_file(name)
+        return self._read(self._state_file(name)) or None
+
+    def _read(self, path: Path) -> dict[str, Any]:
         try:
             with open_private_directory(self._directory) as directory:
                 directory.check_private(path.name)
                 with directory.read(path.name) as file:
                     return parse_json(read_at_most(file, MAX_BYTES), path)
         except FileNotFoundError:
-            return None
+            return {}
         except OSError as error:
             raise self._directory_error("read the state in", error) from error
 
@@ -234,6 +310,7 @@ class FaultInjector:
     def _delete_state(self, name: str) -> None:
         remove_file(self._state_file(name))
         remove_file(self._timer_file(name))
+        remove_file(self._stop_file(name))
 
 
 def _check_name(name: str) -> None:

@@ -61,6 +61,18 @@ def merge(result: Result, updates: Mapping[str, Any]) -> Result:
     return merged
 
 
+def merge_fault(result: Result, task: Mapping[str, Any]) -> Result:
+    """Merge the result of the drill_fault module into the result, including the reason of a stop."""
+    reason = task.get("stop_reason") or (task.get("msg") if task.get("stopped") else "")
+    if reason and "stop_reason" not in result:
+        # The tasks of the part did not know that the fault had ended, so their results prove nothing.
+        earlier = [f"Possibly caused by the stop: {result['failure_reason']}"] if result.get("failure_reason") else []
+        failure = f"The drill was stopped during the fault: {reason}." if "stop_reason" in task else reason
+        stop = {"stop_reason": reason, "failure_reason": failure, "measured": None}
+        result = {**merge(result, {"deviations": earlier}), **stop}
+    return merge(result, result_from_fault(task, result.get("fault")))
+
+
 def result_from_failure(task: Mapping[str, Any]) -> Result:
     """Return the failure reason from the result of a failed task. The task may have used a loop."""
     failed_items = [item for item in task.get("results", [task]) if item.get("failed")]
@@ -103,5 +115,7 @@ def outcome(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> d
     abort_reason = result.get("skip_reason") or ""
     if stop_on_failure and part["verdict"] == "failed":
         abort_reason = f"the part {part['name']} failed: {reason or 'it missed its objective'}"
+    if result.get("stop_reason"):
+        abort_reason = f"the part {part['name']} was stopped: {result['stop_reason']}"
     summary = escape_line(f"{part['name']}: {part['verdict']}{measured} {reason}".strip())
     return {"summary": summary, "abort_reason": abort_reason}

@@ -72,7 +72,7 @@ class RollbackTimer:
             )
         except OSError as error:
             raise DrillError(f"cannot start the rollback timer: {explain(error)}.") from error
-        return {"timer_pid": process.pid, "timer_started": _read_start_time(process.pid)}
+        return {"timer_pid": process.pid, "timer_started": read_start_time(process.pid)}
 
     def stop(self, name: str, state: Mapping[str, Any]) -> None:
         """Stop the timer, also if it is already retrying the rollback."""
@@ -80,7 +80,7 @@ class RollbackTimer:
             self._run(["systemctl", "stop", f"{_get_unit_name(name)}.timer", f"{_get_unit_name(name)}.service"])
             return
         pid, started = state.get("timer_pid"), state.get("timer_started")
-        if pid and started and _read_start_time(pid) == started:
+        if pid and started and read_start_time(pid) == started:
             # The shell has its own session, so the signal also terminates its sleep command.
             with suppress(ProcessLookupError):
                 os.killpg(pid, signal.SIGTERM)
@@ -94,9 +94,10 @@ def _get_unit_name(name: str) -> str:
     return f"custodes-drill-{name}-rollback"
 
 
-def _read_start_time(pid: int) -> Optional[str]:
-    """Return the start time of a process, which is used to detect PID reuse."""
+def read_start_time(pid: int) -> Optional[str]:
+    """Return the start time of a process, which is used to detect PID reuse. None if it has ended."""
     try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19]
+        fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+        return None if fields[0] == "Z" else fields[19]
     except (OSError, IndexError):
         return None

@@ -27,15 +27,19 @@ dr_drill_closed_findings: []
 dr_drill_metrics_file: ""
 # Webhook requests to send when a drill starts and ends: {start: {url: …, body: …}, end: {…}}. See docs/guides/dr-drill.md.
 dr_drill_hooks: {}
+# Heartbeats to ping at the end, one for each mode: {rehearsal: {url: …}, drill: {url: …}}. See docs/guides/heartbeats.md.
+dr_drill_heartbeats: {}
 # Key that signs the records: {method: ssh, key: …} or {method: vault_transit, key: …}. See docs/guides/dr-drill-records.md.
 dr_drill_signature: {}
 dr_drill_reports: true
 
-# If a real alert is firing at one of these Alertmanager instances, the drill aborts before its next part.
+# If a real alert is firing at one of these Alertmanager instances, the drill rolls its fault back and aborts.
 dr_drill_alertmanagers: []
 dr_drill_alertmanager_options: {}
 dr_drill_abort_labels: {severity: critical}
 dr_drill_abort_ignore: [Watchdog, DR_DRILL_TEST]
+# Seconds without a response from any Alertmanager until the drill rolls its fault back and aborts.
+dr_drill_abort_unreachable_after: 30
 # Seconds to wait before the next drill part until the drill's own alerts resolve.
 dr_drill_alert_resolve_wait: 180
 # Options for the alert_receiver_info module, which checks that an alert arrived.

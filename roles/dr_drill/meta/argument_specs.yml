@@ -94,6 +94,12 @@ argument_specs:
           - Webhook requests for the C(start) and the C(end) of a drill. Each has C(url), and optionally C(method), C(headers), C(body) and C(ca_cert).
         type: dict
         default: {}
+      dr_drill_heartbeats:
+        description:
+          - Heartbeats to ping at the end of a C(rehearsal) and of a C(drill). Each has C(url). See C(docs/guides/heartbeats.md).
+        type: dict
+        no_log: true
+        default: {}
       dr_drill_signature:
         description:
           - Options for M(custodes.security_dr.drill_signature), such as C(method) and C(key). That module signs the records. If
@@ -119,6 +125,7 @@ argument_specs:
       dr_drill_abort_labels:
         description:
           - Labels that identify real alerts. If an alert with these labels is firing when a drill part is about to start, the drill aborts.
+          - During a fault, such an alert causes an immediate rollback and aborts the drill, unless the fault expects the alert.
         type: dict
         default: {"severity": "critical"}
       dr_drill_abort_ignore:
@@ -127,6 +134,11 @@ argument_specs:
         type: list
         elements: str
         default: ["Watchdog", "DR_DRILL_TEST"]
+      dr_drill_abort_unreachable_after:
+        description:
+          - Seconds without a response from any Alertmanager during a fault until the drill rolls the fault back and aborts.
+        type: int
+        default: 30
       dr_drill_alert_resolve_wait:
         description:
           - Seconds to wait before the next drill part until the drill's own alerts resolve.
@@ -164,6 +176,8 @@ argument_specs:
         description:
           - Fault that stops the primary log backend. Specify C(host) and one of the C(systemd_unit), C(kubernetes) or
             C(commands) options of M(custodes.security_dr.drill_fault).
+          - The optional keys C(expected_alerts), C(instances) and C(cluster) describe the alerts that the fault causes. See the C(stop_condition)
+            option of that module. C(alertmanagers) replaces O(dr_drill_alertmanagers) on the host of the fault. An empty list disables the stop condition.
         type: dict
         default: {}
       dr_drill_logs_hosts:

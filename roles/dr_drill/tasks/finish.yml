@@ -59,6 +59,15 @@
       | select | list }}
   when: __dr_drill_errors | length > 0
 
+# A run that --tags limits to some parts must not hide that the other parts are overdue.
+- name: Ping the heartbeat of this mode
+  custodes.security_dr.heartbeat_ping:
+    heartbeat: "{{ dr_drill_heartbeats[dr_drill_mode] }}"
+    success: "{{ ansible_check_mode or __dr_drill_record.record.verdict == 'passed' }}"
+  when:
+    - dr_drill_mode in dr_drill_heartbeats
+    - ansible_check_mode or __dr_drill_record.record.verdict != 'passed' or dr_drill_parts is subset(__dr_drill_scope)
+
 - name: Fail if the drill did not pass
   ansible.builtin.fail:
     msg: >-

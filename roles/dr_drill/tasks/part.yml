@@ -47,6 +47,7 @@
       ansible.builtin.include_tasks: fault.yml
       vars:
         __dr_drill_state: rolled_back
+        __dr_drill_is_cleanup: true
       when: __dr_drill_faults[dr_drill_part] is defined and not __dr_drill_rehearsal and __dr_drill_part_start.should_run
 
     - name: Clean up after the drill part

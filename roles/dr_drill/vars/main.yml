@@ -53,6 +53,51 @@ __dr_drill_faults:
   certificates: "{{ dr_drill_certificates_fault }}"
   host_detection: "{{ dr_drill_host_detection_fault }}"
   monitoring: "{{ dr_drill_monitoring_fault }}"
+__dr_drill_fault: "{{ __dr_drill_faults[dr_drill_part] }}"
+__dr_drill_watched_urls: "{{ __dr_drill_fault.alertmanagers | default(dr_drill_alertmanagers) }}"
+__dr_drill_alertmanager_ca: "{{ dr_drill_alertmanager_options.ca_cert | default('') }}"
+__dr_drill_stop_condition:
+  urls: "{{ __dr_drill_watched_urls }}"
+  ca_cert_content: >-
+    {{ lookup('ansible.builtin.file', __dr_drill_alertmanager_ca | custodes.security_dr.controller_path) if __dr_drill_alertmanager_ca else omit }}
+  url_username: "{{ dr_drill_alertmanager_options.url_username | default(omit) }}"
+  url_password: "{{ dr_drill_alertmanager_options.url_password | default(omit) }}"
+  labels: "{{ dr_drill_abort_labels }}"
+  ignore: "{{ dr_drill_abort_ignore }}"
+  unreachable_after: "{{ dr_drill_abort_unreachable_after }}"
+  expected_alerts: "{{ __dr_drill_expected[dr_drill_part].anywhere + __dr_drill_fault.expected_alerts | default([]) }}"
+  target_alerts: "{{ __dr_drill_expected[dr_drill_part].on_target + [{'alertname': 'MonitoringTarget(Down|Flapping|Vanished)'}] }}"
+  instances: "{{ __dr_drill_fault.instances | default(__dr_drill_expected[dr_drill_part].instances + __dr_drill_fault_hosts) | select | list }}"
+  cluster: "{{ __dr_drill_fault.cluster | default(omit) }}"
+# The host of a Kubernetes fault only runs kubectl.
+__dr_drill_fault_hosts: >-
+  {{ [] if 'kubernetes' in __dr_drill_fault else [__dr_drill_fault.host, hostvars[__dr_drill_fault.host].ansible_host | default('')] }}
+__dr_drill_stops_vault: "{{ __dr_drill_fault.systemd_unit | default(__dr_drill_fault.kubernetes.workload | default('')) is search('vault|bao') }}"
+# The alerts that each fault causes: for the stopped service, and for any service that depends on it.
+__dr_drill_delayed_logs:
+  - {alertname: LogPipeline(Down|Retrying), name: primary}
+  - {alertname: LogPipelineQueueFilling, name: primary|}
+  - {alertname: LogPipeline(Primary|Secondary)Lagging}
+__dr_drill_expected:
+  logs:
+    instances: ["{{ dr_drill_logs_primary.url | default('') | urlsplit('hostname') | default('', true) }}"]
+    on_target: [{alertname: LokiNotReady|LokiRequestsFailing|LokiCanaryMissingEntries}]
+    anywhere: "{{ __dr_drill_delayed_logs }}"
+  certificates:
+    instances: []
+    on_target: [{alertname: VaultDown|VaultRequestsFailing|VaultAutopilotUnhealthy|VaultNoFailureTolerance}]
+    anywhere: >-
+      {{ [{'alertname': 'CertificateNotReady|CertificateRenewalFailing'}] + ([{'alertname': 'VaultRequestsFailing'}] if __dr_drill_stops_vault else []) }}
+  host_detection:
+    instances: ["{{ dr_drill_host_detection_host }}", "{{ hostvars[dr_drill_host_detection_host].ansible_host | default('') }}"]
+    on_target: "{{ __dr_drill_delayed_logs + [{'alertname': 'HostDetection(Finding|Undelivered)'}] }}"
+    anywhere: []
+  monitoring:
+    instances: []
+    on_target:
+      - {alertname: PrometheusDown|PrometheusNotIngesting|PrometheusRuleEvaluationsMissed}
+      - {alertname: "{{ dr_drill_monitoring_labels.alertname | regex_escape }}"}
+    anywhere: [{alertname: PrometheusRemoteWriteFailing}]
 __dr_drill_uses_cert_manager: "{{ 'certificate' in dr_drill_certificates_renew }}"
 __dr_drill_renewal_tasks: "{{ 'renew_cert_manager.yml' if __dr_drill_uses_cert_manager else 'renew_command.yml' }}"
 __dr_drill_renewer: >-

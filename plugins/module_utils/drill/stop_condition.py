@@ -1,0 +1,188 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide whether a fault must end early: an unexpected alert fires, or no Alertmanager responds."""
+
+from __future__ import annotations
+
+import re
+import ssl
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Optional
+from urllib.parse import urlsplit
+
+from ..alerting.alerts import MAX_ALERT_LIST_BYTES, Alertmanager, filter_by_labels
+from ..alerting.errors import AlertingError
+from ..alerting.prometheus import Http
+from ..redaction import hide_url
+from ..text import escape_line
+from .errors import DrillError, StoppedError
+
+SPEC: dict[str, dict[str, Any]] = {
+    "urls": {"type": "list", "elements": "str", "required": True},
+    "ca_cert_content": {"type": "str"},
+    "url_username": {"type": "str"},
+    "url_password": {"type": "str", "no_log": True},
+    "labels": {"type": "dict", "default": {}},
+    "ignore": {"type": "list", "elements": "str", "default": ["Watchdog"]},
+    "expected_alerts": {"type": "list", "elements": "dict", "default": []},
+    "target_alerts": {"type": "list", "elements": "dict", "default": []},
+    "instances": {"type": "list", "elements": "str", "default": []},
+    "cluster": {"type": "str"},
+    "unreachable_after": {"type": "float", "default": 30.0},
+}
+_TIMEOUT_SECONDS = 5.0
+_MAX_NAMED_ALERTS = 5
+_NAMED_LABELS = ("cluster", "namespace", "pod", "instance", "job", "name")
+_POD_SUFFIX = r"-([0-9]+|[a-z0-9]{5,10}-[a-z0-9]{5})"
+"""The end of a pod name: the ordinal in a StatefulSet, or the two hashes in a Deployment."""
+
+Labels = Mapping[str, str]
+_LabelSet = frozenset[tuple[str, str]]
+
+
+class StopCondition:
+    """The stop condition of one fault.
+
+    Args:
+        options: see SPEC and the documentation of the drill_fault module.
+        kubernetes: ``workload`` and ``namespace`` of a Kubernetes fault.
+        clock: returns monotonic seconds.
+
+    Raises:
+        DrillError, AlertingError: an option is invalid.
+    """
+
+    def __init__(
+        self,
+        options: Mapping[str, Any],
+        kubernetes: Optional[Mapping[str, str]] = None,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._options = options
+        self._kubernetes = kubernetes
+        self._clock = clock
+        self._expected = [_compile(entry) for entry in options["expected_alerts"]]
+        self._on_target = [_compile(entry) for entry in options["target_alerts"]]
+        self._alertmanagers = _connect(options)
+        self._earlier: set[_LabelSet] = set()
+        self._answered_at = clock()
+
+    def check_reachable(self) -> None:
+        """Remember the alerts that fire before the fault. Raises DrillError if no Alertmanager responds."""
+        try:
+            self._earlier = self._list_unexpected(inhibited=True)
+        except AlertingError as error:
+            raise DrillError(
+                f"Nothing was injected: this host must query Alertmanager during the fault, but cannot. {error}"
+            ) from None
+
+    def start(self) -> None:
+        """Raise StoppedError if an unexpected alert fires already, and DrillError if no Alertmanager responds."""
+        self.check_reachable()
+        try:
+            firing = self._list_unexpected(inhibited=False)
+        except AlertingError as error:
+            raise DrillError(f"Nothing was injected: {error}") from None
+        if firing:
+            raise StoppedError(f"Nothing was injected: {_describe(firing)}.")
+
+    def poll(self) -> str:
+        """Return the reason to end the fault, or an empty string."""
+        try:
+            # The fault's own alerts may inhibit a real one, so a new alert counts even if it is inhibited.
+            firing = self._list_unexpected(inhibited=True) - self._earlier
+        except AlertingError as error:
+            limit = self._options["unreachable_after"]
+            if self._clock() - self._answered_at < limit:
+                return ""
+            return f"no Alertmanager has responded for {limit:g} s: {str(error).rstrip('.?'):.1000}"
+        return _describe(firing) if firing else ""
+
+    def is_expected(self, labels: Labels) -> bool:
+        """Return whether the fault declares the alert with these labels."""
+        if labels.get("alertname") in self._options["ignore"]:
+            return True
+        cluster = self._options["cluster"]
+        is_other_cluster = cluster and labels.get("cluster", cluster) != cluster
+        return any(
+            all(pattern.fullmatch(labels.get(name, "")) for name, pattern in entry.items())
+            for entry in self._expected + (self._on_target if self._is_about_target(labels) else [])
+            if "cluster" in entry or not is_other_cluster
+        )
+
+    def _is_about_target(self, labels: Labels) -> bool:
+        instance = labels.get("instance")
+        if instance and any(_is_same_address(target, instance) for target in self._options["instances"]):
+            return True
+        if not self._kubernetes or "namespace" not in labels:
+            return not instance
+        pod = re.escape(self._kubernetes["workload"].rpartition("/")[2]) + _POD_SUFFIX
+        is_own_pod = "pod" not in labels or re.fullmatch(pod, labels["pod"]) is not None
+        return labels["namespace"] == self._kubernetes["namespace"] and is_own_pod
+
+    def _list_unexpected(self, *, inhibited: bool) -> set[_LabelSet]:
+        alerts, problems = [], []
+        for alertmanager in self._alertmanagers:
+            try:
+                alerts += alertmanager.list_active_alerts(inhibited=inhibited)
+            except AlertingError as error:
+                problems.append(str(error))
+        if len(problems) == len(self._alertmanagers):
+            raise AlertingError(" ".join(problems))
+        self._answered_at = self._clock()
+        wanted = {name: str(value) for name, value in self._options["labels"].items()}
+        found = (alert["labels"] for alert in filter_by_labels(alerts, wanted))
+        return {frozenset(labels.items()) for labels in found if not self.is_expected(labels)}
+
+
+def _connect(options: Mapping[str, Any]) -> Sequence[Alertmanager]:
+    if not options["urls"]:
+        raise DrillError("Nothing was injected: the stop condition has no urls. List at least one Alertmanager.")
+    pem = (options["ca_cert_content"] or "").encode("ascii", "ignore").decode()
+    try:
+        context = ssl.create_default_context(cadata=pem) if pem else None
+    except ssl.SSLError as error:
+        raise DrillError(f"Nothing was injected: ca_cert_content has no valid certificate: {error}.") from error
+    settings = ("", options["url_username"] or "", options["url_password"] or "", _TIMEOUT_SECONDS, "Alertmanager")
+    return [
+        Alertmanager(Http(url, *settings, max_bytes=MAX_ALERT_LIST_BYTES, context=context), hide_url(url))
+        for url in options["urls"]
+    ]
+
+
+def _compile(entry: Mapping[str, Any]) -> dict[str, re.Pattern[str]]:
+    if not entry.get("alertname"):
+        raise DrillError(f"Nothing was injected: the expected alert {dict(entry)} has no alertname. Add that label.")
+    try:
+        return {name: re.compile(str(pattern)) for name, pattern in entry.items()}
+    except re.error as error:
+        raise DrillError(
+            f"Nothing was injected: the expected alert {dict(entry)} has an invalid regular expression: {error}."
+        ) from error
+
+
+def _is_same_address(target: str, instance: str) -> bool:
+    """Compare the hosts, and the ports if the target is HOST:PORT. A short name matches its qualified name."""
+    (host, port), (other_host, other_port) = _split_address(target), _split_address(instance)
+    is_same_host = host in (other_host, other_host.partition(".")[0]) or other_host == host.partition(".")[0]
+    return bool(host) and is_same_host and (port in (None, other_port) or "://" in target)
+
+
+def _split_address(address: str) -> tuple[str, Optional[int]]:
+    try:
+        parts = urlsplit(address if "://" in address else f"//{address}")
+        return parts.hostname or "", parts.port
+    except ValueError:
+        return address.lower(), None
+
+
+def _describe(alerts: set[_LabelSet]) -> str:
+    # The size of a record is limited, and Alertmanager chooses the labels.
+    names = []
+    for labels in map(dict, alerts):
+        shown = ", ".join(f"{name}={labels[name]:.100}" for name in _NAMED_LABELS if name in labels)
+        names.append(f"{labels.get('alertname', 'unnamed'):.100}" + (f" ({shown})" if shown else ""))
+    more = f" and {len(names) - _MAX_NAMED_ALERTS} more" if len(names) > _MAX_NAMED_ALERTS else ""
+    return escape_line(f"an unexpected alert is firing: {', '.join(sorted(names)[:_MAX_NAMED_ALERTS])}{more}")

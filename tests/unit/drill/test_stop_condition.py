@@ -1,0 +1,91 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test which alerts a fault expects, and how a stop changes the result of a drill part."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.stop_condition import SPEC, StopCondition
+
+ROLES = Path(__file__).resolve().parents[3] / "roles"
+OPTIONS: dict[str, Any] = {
+    **{name: spec.get("default") for name, spec in SPEC.items()},
+    "urls": ["http://127.0.0.1:1"],
+    "target_alerts": [{"alertname": "Down"}],
+    "expected_alerts": [{"alertname": "Late", "name": "primary"}, {"alertname": "Far", "cluster": "dr"}],
+    "instances": ["loki-1", "10.0.0.1:3100", "https://logs.example.com:443/x", "fd00::1", ""],
+    "cluster": "prod",
+}
+
+
+@pytest.mark.parametrize(
+    ("labels", "expected"),
+    [
+        ({}, True),
+        ({"instance": "LOKI-1.example.com:3100", "cluster": "prod"}, True),
+        ({"instance": "http://10.0.0.1:3100/ready"}, True),
+        ({"instance": "logs.example.com:3100"}, True),
+        ({"instance": "[fd00::1]:3100"}, True),
+        ({"instance": "10.1.1.1:3100", "namespace": "logging", "pod": "loki-0"}, True),
+        ({"instance": "10.1.1.1:3100", "namespace": "logging", "pod": "loki-6d4cf56db6-x2x9k"}, True),
+        ({"alertname": "Late", "name": "primary", "instance": "app"}, True),
+        ({"alertname": "Far", "cluster": "dr"}, True),
+        ({"instance": "loki-10:3100"}, False),
+        ({"instance": "logs.example.net:3100"}, False),
+        ({"instance": "10.0.0.1:3101"}, False),
+        ({"instance": ":3100"}, False),
+        ({"instance": "[:x"}, False),
+        ({"instance": "loki-1:3100", "cluster": "dr"}, False),
+        ({"namespace": "logging", "pod": "loki-secondary-0"}, False),
+        ({"namespace": "other"}, False),
+        ({"alertname": "Downstream"}, False),
+        ({"alertname": "Late", "name": "secondary"}, False),
+        ({"alertname": "Late"}, False),
+    ],
+)
+def test_expected_alerts(labels: dict[str, str], expected: bool) -> None:
+    condition = StopCondition(OPTIONS, {"workload": "statefulset/loki", "namespace": "logging"})
+    assert condition.is_expected({"alertname": "Down", **labels}) is expected
+
+
+@pytest.mark.parametrize(
+    "options",
+    [{"urls": []}, {"expected_alerts": [{}]}, {"target_alerts": [{"alertname": "("}]}, {"ca_cert_content": "x"}],
+)
+def test_invalid_options_are_refused(options: dict[str, Any]) -> None:
+    with pytest.raises(DrillError, match="Nothing was injected"):
+        StopCondition({**OPTIONS, **options})
+
+
+def test_short_loss_of_alertmanager_is_tolerated() -> None:
+    condition = StopCondition(OPTIONS, clock=iter([0, 29, 30]).__next__)
+    assert condition.poll() == ""
+    assert condition.poll().startswith("no Alertmanager has responded for 30 s")
+
+
+def test_role_declares_only_alerts_that_exist() -> None:
+    rules = "".join(path.read_text() for path in ROLES.glob("*/files/*.rules.yml"))
+    names = re.findall(r"- alert: (\w+)", rules)
+    variables = yaml.safe_load((ROLES / "dr_drill/vars/main.yml").read_text())
+    patterns = re.findall(r"""alertname\\?': \\?'(\w[\w()|]+)""", str(variables))
+    assert len(patterns) > 10
+    for pattern in patterns:
+        assert sum(bool(re.fullmatch(pattern, name)) for name in set(names)) == pattern.count("|") + 1, pattern
+
+
+def test_stop_replaces_the_results_that_it_invalidates() -> None:
+    task = {"fault": None, "state": "rolled_back", "stop_reason": "X fires"}
+    result = part.merge_fault({"measured": 1.0, "failure_reason": "The CA is up."}, task)
+    assert (result["measured"], result["failure_reason"]) == (None, "The drill was stopped during the fault: X fires.")
+    assert result["deviations"] == ["Possibly caused by the stop: The CA is up."]
+    failed = part.merge_fault(result, {"stopped": True, "msg": "Cannot roll back."})
+    assert failed["failure_reason"].endswith("X fires. Cannot roll back.")
+    assert part.merge_fault({}, {"stopped": True, "msg": "Refused."})["stop_reason"] == "Refused."
