@@ -11,9 +11,11 @@ module: prometheus_reload
 short_description: Reload Prometheus if needed, and verify that it has loaded the rule files
 version_added: 1.0.0
 description:
-  - Compares the last reload time and the loaded alert rules with the files on disk. If Prometheus has not loaded the
+  - Compares the last reload time and the loaded rules with the files on disk. If Prometheus has not loaded the
     current files, the module reloads it and waits until Prometheus evaluates the rules. The module never restarts
     Prometheus.
+  - A rule file counts as loaded if Prometheus has the same rules from any path, such as a relative path, a link or a
+    path in a container. The module compares names, expressions, C(for), C(keep_firing_for), labels and annotations.
   - If a run is interrupted before the reload, the next run reloads Prometheus.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -41,6 +43,12 @@ options:
     type: list
     elements: path
     default: []
+  contents:
+    description:
+      - The lists of rule groups in O(rules), by file name without the extension. The module reads the other files
+        with PyYAML. If the host has no PyYAML, the module compares only their alert names and modification times.
+    type: dict
+    default: {}
   files:
     description:
       - Other files that Prometheus reads, such as its configuration.
@@ -69,6 +77,13 @@ options:
     description:
       - Jobs whose targets should be scraped at least every 10 seconds. The module warns about a longer interval,
         because alerts for these jobs may then take more than two minutes to fire.
+    type: list
+    elements: str
+    default: []
+  cluster_jobs:
+    description:
+      - Jobs whose active targets need a C(cluster) or a C(namespace) label. If a target has neither, the module
+        fails before the reload, also in check mode.
     type: list
     elements: str
     default: []
@@ -101,6 +116,7 @@ slow_scrapes:
 
 import os
 import time
+from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import (
@@ -108,22 +124,21 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prom
     Prometheus,
     format_lifecycle_error,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import (
-    Reload,
-    get_latest_mtime,
-    read_alert_names,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import Reload, get_latest_mtime
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rule_files import read_rules
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 
 SPEC = {
     "url": {"type": "str", "default": "http://127.0.0.1:9090"},
     **HTTP_SPEC,
     "rules": {"type": "list", "elements": "path", "default": []},
+    "contents": {"type": "dict", "default": {}},
     "files": {"type": "list", "elements": "path", "default": []},
     "force": {"type": "bool", "default": False},
     "method": {"type": "str", "choices": ["service", "http"], "default": "service"},
     "service": {"type": "str", "default": "prometheus"},
     "jobs": {"type": "list", "elements": "str", "default": []},
+    "cluster_jobs": {"type": "list", "elements": "str", "default": []},
     "timeout": {"type": "float", "default": 30.0},
 }
 SLOW_SECONDS = 10.0
@@ -137,39 +152,41 @@ def reload_with_systemd(module: SecurityDrModule) -> None:
         raise AlertingError(f"systemctl reload {service} failed: {(err or out).strip()}. Prometheus was not reloaded.")
 
 
+def reload_if_needed(module: SecurityDrModule) -> dict[str, object]:
+    """Return the result of the module. Raises AlertingError."""
+    options = module.params
+    login = (options["url_username"] or "", options["url_password"] or "")
+    http = Http(options["url"], options["ca_cert"] or "", *login, options["timeout"])
+    server = Prometheus(http, http.url)
+    if options["cluster_jobs"]:
+        server.check_cluster_labels(options["cluster_jobs"])
+    expected = {
+        os.path.normpath(Path(path).absolute()): read_rules(path, options["contents"].get(Path(path).stem))
+        for path in options["rules"]
+    }
+    attempt = Reload(server, expected, get_latest_mtime([*options["rules"], *options["files"]]))
+    if options["method"] == "http" and not server.is_lifecycle_enabled():
+        raise AlertingError(format_lifecycle_error(http.url))
+    needed = options["force"] or attempt.is_needed()
+    if needed and not module.check_mode:
+        trigger = server.reload if options["method"] == "http" else lambda: reload_with_systemd(module)
+        attempt.trigger_and_wait(trigger, time.time, time.sleep, options["timeout"])
+        for warning in attempt.list_warnings():
+            module.warn(warning)
+    slow = {job: seconds for job, seconds in server.find_slow_scrapes(SLOW_SECONDS).items() if job in options["jobs"]}
+    for job, interval in slow.items():
+        module.warn(
+            f"Targets of the job {job} are scraped every {interval:g} s: "
+            "their alerts may take more than 2 minutes to fire."
+        )
+    alerts = {path: [rule.name for rule in rules if rule.is_alert] for path, rules in expected.items()}
+    return {"changed": needed, "alerts": alerts, "slow_scrapes": slow}
+
+
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule(SPEC, vault=False, required_together=[("url_username", "url_password")])
-    options = module.params
-
-    def action() -> dict[str, object]:
-        http = Http(
-            options["url"],
-            options["ca_cert"] or "",
-            options["url_username"] or "",
-            options["url_password"] or "",
-            options["timeout"],
-        )
-        server = Prometheus(http, http.url)
-        expected = {os.path.normpath(path): read_alert_names(path) for path in options["rules"]}
-        attempt = Reload(server, expected, get_latest_mtime([*options["rules"], *options["files"]]))
-        if options["method"] == "http" and not server.is_lifecycle_enabled():
-            raise AlertingError(format_lifecycle_error(http.url))
-        needed = options["force"] or attempt.is_needed()
-        if needed and not module.check_mode:
-            trigger = server.reload if options["method"] == "http" else lambda: reload_with_systemd(module)
-            attempt.trigger_and_wait(trigger, time.time, time.sleep, options["timeout"])
-        slow = {
-            job: interval for job, interval in server.find_slow_scrapes(SLOW_SECONDS).items() if job in options["jobs"]
-        }
-        for job, interval in slow.items():
-            module.warn(
-                f"Targets of the job {job} are scraped every {interval:g} s: "
-                "their alerts may take more than 2 minutes to fire."
-            )
-        return {"changed": needed, "alerts": expected, "slow_scrapes": slow}
-
-    module.run(action)
+    module.run(lambda: reload_if_needed(module))
 
 
 if __name__ == "__main__":

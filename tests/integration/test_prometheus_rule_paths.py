@@ -1,24 +1,182 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check with a real Prometheus that the spelling of a rule file's path does not matter."""
+"""Check with a real Prometheus that prometheus_reload judges the loaded rules, and not the spelling of their path.
+
+A mount namespace with a bind mount simulates a container.
+"""
 
 from __future__ import annotations
 
+import json
+import os
+import shutil
+import sys
+from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
-from integration.run_ansible import Ansible, task
+import pytest
+import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import rule_files
+from lab.debian import debian_program
+from lab.playbook import FORKED_MODULES, Playbook
+from lab.processes import wait_for
 from lab.prometheus import Prometheus
+from unit.modules.runner import Runner
+
+RULE = {
+    "alert": "A",
+    "expr": "sum(up{job='x', a=\"b\"}) by (job)  # comment\n  > (10e9) or rate(x[60s])",
+    "for": "90s",
+    "keep_firing_for": "1m",
+    "labels": {"severity": "warning", "page": True, "tier": 1, "empty": ""},
+    "annotations": {"summary": "{{ $value }} ü\n"},
+}
+Start = Callable[..., Prometheus]
 
 
-def test_rules_directory_may_end_with_a_slash(ansible: Ansible, tmp_path: Path) -> None:
-    (tmp_path / "a.yml").write_text("groups:\n- name: a\n  rules:\n  - alert: A\n    expr: vector(1)\n")
-    server = Prometheus(tmp_path / "prometheus")
-    server.configure({}, [tmp_path / "*.yml"])
-    server.start()
-    try:
-        options = {"url": server.url, "method": "http", "rules": [f"{tmp_path}//a.yml"]}
-        (result,) = ansible.run([task("prometheus_reload", **options)])
-    finally:
-        server.stop()
-    assert not result.get("failed"), result["msg"]
+def write_rules(path: Path, **changed: Any) -> None:
+    """Write two groups that Prometheus sorts. The old modification time does not reveal a change."""
+    other = {"name": "a", "rules": [{"record": "b:c", "expr": 1}, {"alert": "B", "expr": "up"}]}
+    path.write_text(yaml.safe_dump({"groups": [{"name": "z", "rules": [{**RULE, **changed}]}, other]}))
+    os.utime(path, (1, 1))
+
+
+@pytest.fixture
+def rules(tmp_path: Path) -> Path:
+    (tmp_path / "rules").mkdir()
+    (tmp_path / "inside").mkdir()
+    (tmp_path / "link").symlink_to("rules")
+    write_rules(tmp_path / "rules/a.yml")
+    return tmp_path / "rules/a.yml"
+
+
+@pytest.fixture
+def start(tmp_path: Path) -> Iterator[Start]:
+    server = Prometheus(tmp_path)
+
+    def start(*patterns: str, mount: tuple[str, str] | None = None, jobs: Any = None) -> Prometheus:
+        server.configure(jobs or {}, [Path(pattern) for pattern in patterns])
+        # With a relative path to its configuration, Prometheus reports relative paths of rule files.
+        server.command[1] = f"--config.file={server.config_file.name}"
+        if mount:
+            script = 'mount --bind "$1" "$2" && shift 2 && exec "$@"'
+            server.command[:0] = ["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh", *mount]
+        server.start()
+        return server
+
+    yield start
+    server.kill()
+
+
+@pytest.fixture
+def reload(capsys: pytest.CaptureFixture[str], rules: Path) -> Runner:
+    return Runner(capsys, "prometheus_reload", method="http", rules=[str(rules)], timeout=1)
+
+
+@pytest.mark.parametrize(
+    ("pattern", "path"),
+    [
+        ("rules/*.yml", "rules/a.yml"),
+        ("{}/link/*.yml", "rules/a.yml"),
+        ("{}/rules/*.yml", "link//a.yml"),
+        ("{}/inside/../rules/a.yml", "rules/./a.yml"),
+        ("{}/renamed.yaml", "rules/a.yml"),
+        ("{}/inside/*.yml", "rules/a.yml"),
+    ],
+)
+def test_any_path_is_recognized(start: Start, reload: Runner, tmp_path: Path, pattern: str, path: str) -> None:
+    (tmp_path / "renamed.yaml").symlink_to("rules/a.yml")
+    server = start(pattern.format(tmp_path), mount=("rules", "inside"))
+    reload.options.update(url=server.url, rules=[f"{tmp_path}/{path}"])
+    assert reload()["changed"] is False
+    write_rules(tmp_path / path, alert="C")
+    reload.check_and_apply_twice()
+
+
+def test_each_outdated_field_is_noticed(start: Start, reload: Runner, rules: Path) -> None:
+    reload.options["url"] = start("inside/*.yml", mount=("rules", "inside")).url
+    changes: dict[str, Any] = {}
+    for name, value in {
+        "for": "91s",
+        "keep_firing_for": "2m",
+        "expr": str(RULE["expr"]).replace("10e9", "11e9"),
+        "labels": {"severity": "critical"},
+        "annotations": {"summary": "new"},
+    }.items():
+        changes[name] = value
+        write_rules(rules, **changes)
+        reload.check_and_apply_twice()
+
+
+def test_host_without_pyyaml(start: Start, reload: Runner, rules: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(rule_files, "HAS_YAML", False)
+    reload.options["url"] = start("rules/*.yml").url
+    assert reload()["changed"] is False
+    write_rules(rules, keep_firing_for="2m")
+    reload.check_and_apply_twice(contents={"a": yaml.safe_load(rules.read_text())["groups"]})
+
+
+def test_mount_of_a_replaced_file_is_reported(
+    start: Start, reload: Runner, rules: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    warnings: list[str] = []
+    monkeypatch.setattr(reload.module.SecurityDrModule, "warn", lambda _module, text: warnings.append(text))
+    (rules.parents[1] / "inside/a.yml").touch()
+    reload.options["url"] = start("inside/*.yml", mount=("rules/a.yml", "inside/a.yml")).url
+    rules.unlink()
+    assert reload()["changed"]
+    assert "same name as the removed file" in warnings[0]
+    write_rules(rules, expr="up > 2")
+    assert f"inside/a.yml differ from {rules}: A differs" in reload.fails()["msg"]
+    write_rules(rules.with_name("b.yml"), alert="C")
+    assert "but not the rules from" in reload.fails(rules=[str(rules.with_name("b.yml"))])["msg"]
+
+
+def test_removed_file_is_unloaded_and_a_namesake_stays(start: Start, reload: Runner, rules: Path) -> None:
+    foreign = rules.parents[1] / "foreign"
+    shutil.copytree(rules.parent, foreign)
+    server = start("inside/*.yml", f"{foreign}/*.yml", mount=("rules", "inside"))
+    rules.unlink()
+    reload.check_and_apply_twice(url=server.url)
+    assert {group["file"] for group in server.rules()} == {f"{foreign}/a.yml"}
+
+
+def test_targets_without_a_cluster_label_are_refused(start: Start, reload: Runner, rules: Path) -> None:
+    labels = [{"cluster": "a"}, {"namespace": "b"}, {"cluster": ""}, {}]
+    targets = [{"targets": [f"127.0.0.1:{port}"], "labels": item} for port, item in enumerate(labels, 1)]
+    jobs = {"vault": {"static_configs": targets}, "good": {"static_configs": targets[:2]}, "node": ["127.0.0.1:5"]}
+    server = start("rules/*.yml", jobs=jobs)
+    reload.options["url"] = server.url
+    wait_for("the targets are active", lambda: reload(check=True, cluster_jobs=["vault"]).get("failed"))
+    assert not reload(cluster_jobs=["good", "absent"]).get("failed")
+    write_rules(rules, alert="C")
+    message = reload.fails(cluster_jobs=["vault", "good"])["msg"]
+    assert "label: 127.0.0.1:3 (job vault), 127.0.0.1:4 (job vault). " in message
+    assert "C" not in [rule["name"] for group in server.rules() for rule in group["rules"]]
+
+
+def test_role_keeps_the_rules_that_a_container_has_loaded(start: Start, rules: Path, tmp_path: Path) -> None:
+    server = start("inside/*.yml", mount=("rules", "inside"))
+    inventory = tmp_path / "inventory.json"
+    host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_become": False}
+    inventory.write_text(json.dumps({"prometheus": {"hosts": {"primary": host}}}))
+    variables = {
+        "ansible_become": False,
+        "monitoring_rules_directory": f"{tmp_path}//link/",
+        "monitoring_rules_promtool": str(debian_program("prometheus", "promtool")),
+        "monitoring_rules_reload": "http",
+        "monitoring_rules_url": server.url,
+    }
+    variables["monitoring_rules_dashboard_directory"] = str(tmp_path / "grafana")
+    variables["monitoring_rules_runbook_url"] = "https://wiki.example.com/{name}?a=b"
+    obsolete = rules.with_name("dr-drill.yml")
+    write_rules(obsolete, alert="C")
+    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/deploy_monitoring.yml", FORKED_MODULES)
+    run = playbook.run(monitoring_rules_components=["vault", "certificates"])
+    assert run.rc == 0, run.output
+    assert {group["file"] for group in server.rules()} == {"inside/a.yml", "inside/monitoring-health.yml"}
+    assert not obsolete.exists()
+    dashboard = json.loads((tmp_path / "grafana/security-infrastructure.json").read_text())
+    assert "'https://wiki.example.com/${__value.text}?a=b'" in str(dashboard)

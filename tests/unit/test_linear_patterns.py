@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import read_alert_names
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import rule_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import chain, roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import config_changes, server_files
 
@@ -20,9 +20,10 @@ def test_bundle_without_end_lines() -> None:
         chain.parse_certificates(pem, "bundle")
 
 
-def test_rules_with_blank_lines(tmp_path: Path) -> None:
+def test_rules_with_blank_lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(rule_files, "HAS_YAML", False)
     (tmp_path / "rules.yml").write_text("\n" * 500_000 + "rules:\n  - alert: A\n  -\n    alert: B\n")
-    assert read_alert_names(str(tmp_path / "rules.yml")) == ["A", "B"]
+    assert [rule.name for rule in rule_files.read_rules(str(tmp_path / "rules.yml"))] == ["A", "B"]
 
 
 def test_vault_configuration_and_output() -> None:

@@ -1,19 +1,21 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A Prometheus HTTP API client that triggers reloads and lists the loaded alerting rules."""
+"""A Prometheus HTTP API client that triggers reloads and lists the loaded rules."""
 
 from __future__ import annotations
 
 import base64
 import json
 import re
+import ssl
 import urllib.error
 import urllib.request
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from http.client import HTTPException
 from typing import Any
+from urllib.parse import urlencode
 
 from ..host.ca_file import create_tls_context
 from ..host.deadline import finish_in_time
@@ -27,8 +29,18 @@ Response = tuple[int, str]
 _MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 _MIN_TOKEN_LENGTH = 12
 """A shorter token is not replaced in a response, because it could match ordinary data."""
+_RULE = {
+    "name": str,
+    "type": str,
+    "query": str,
+    "duration": float,
+    "keepFiringFor": float,
+    "labels": {str: str},
+    "annotations": {str: str},
+}
+_MAX_NAMED_TARGETS = 10
 _DATA = {
-    "groups": [{"file": str, "rules": [{"name": str}]}],
+    "groups": [{"file": str, "rules": [_RULE]}],
     "activeTargets": [{"labels": {str: str}, "scrapeInterval": str}],
     "reloadConfigSuccess": bool,
 }
@@ -49,6 +61,7 @@ class Http:
         server_name: the name of the server in error messages.
         headers: additional headers.
         max_bytes: the size at which a response is truncated.
+        context: a TLS context that replaces `ca_cert`.
     """
 
     def __init__(
@@ -61,6 +74,7 @@ class Http:
         server_name: str = "Prometheus",
         headers: Mapping[str, str] | None = None,
         max_bytes: int = _MAX_RESPONSE_BYTES,
+        context: ssl.SSLContext | None = None,
     ) -> None:
         if not url.startswith(("http://", "https://")):
             raise AlertingError(
@@ -77,7 +91,7 @@ class Http:
         try:
             # Loading the system's CA certificates takes up to 0.1 s, and plain HTTP does not need them.
             is_plain_http = self.url.startswith("http://") and not ca_cert
-            context = None if is_plain_http else create_tls_context(ca_cert)
+            context = context or (None if is_plain_http else create_tls_context(ca_cert))
         except OSError as error:
             raise AlertingError(f"Cannot use the CA certificates {ca_cert}: {error.strerror or error}.") from error
         self._opener = urllib.request.build_opener(
@@ -118,18 +132,31 @@ class _NoRedirect(urllib.request.HTTPRedirectHandler):
 
 
 @dataclass(frozen=True)
+class Rule:
+    """An alerting or recording rule. Durations are in seconds. If `expr` is None, only the name is known."""
+
+    name: str
+    is_alert: bool = True
+    expr: str | None = None
+    duration: float = 0
+    keep_firing_for: float = 0
+    labels: Mapping[str, str] = field(default_factory=dict)
+    annotations: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
 class ConfigStatus:
     """The state of a running Prometheus.
 
     Attributes:
         loaded_at: when Prometheus last loaded its configuration, in seconds since the epoch; None if unknown.
         reload_succeeded: whether the last configuration reload succeeded.
-        alerts: the names of the alerts in each rule file, by path, in order.
+        rules: the rules of each file, by the path that Prometheus opened.
     """
 
     loaded_at: float | None
     reload_succeeded: bool
-    alerts: dict[str, list[str]] = field(default_factory=dict)
+    rules: dict[str, list[Rule]] = field(default_factory=dict)
 
 
 class Prometheus:
@@ -143,21 +170,48 @@ class Prometheus:
     def __init__(self, http: Callable[[str, str], Response], url: str) -> None:
         self._http = http
         self._url = url
+        self._formatted: dict[str, str] = {}
 
     def is_lifecycle_enabled(self) -> bool:
         """Return whether Prometheus accepts reload requests over HTTP. Raises AlertingError."""
         return bool(self._get("/api/v1/status/flags").get("web.enable-lifecycle") == "true")
 
     def get_config_status(self) -> ConfigStatus:
-        """Return the loaded configuration's state and alerts. Raises AlertingError."""
+        """Return the loaded configuration's state and rules. Raises AlertingError."""
         runtime = self._get("/api/v1/status/runtimeinfo")
-        alerts: dict[str, list[str]] = {}
-        for group in self._get("/api/v1/rules?type=alert").get("groups") or []:
-            names = alerts.setdefault(group.get("file") or "", [])
-            names.extend(rule.get("name") or "" for rule in group.get("rules") or [])
+        rules: dict[str, list[Rule]] = {}
+        for group in self._get("/api/v1/rules").get("groups") or []:
+            rules.setdefault(group.get("file") or "", []).extend(map(_parse_rule, group.get("rules") or []))
         return ConfigStatus(
-            _parse_timestamp(runtime.get("lastConfigTime")), bool(runtime.get("reloadConfigSuccess")), alerts
+            _parse_timestamp(runtime.get("lastConfigTime")), bool(runtime.get("reloadConfigSuccess")), rules
         )
+
+    def format_query(self, query: str) -> str:
+        """Return a text that is equal for all spellings of an expression. Raises AlertingError.
+
+        The text is empty if the endpoint is unavailable (before Prometheus 2.38), so all expressions are then equal.
+        """
+        if query not in self._formatted:
+            status, body = self._http("GET", "/api/v1/format_query?" + urlencode({"query": query}))
+            self._formatted[query] = body if status in (200, 400) else ""
+        return self._formatted[query]
+
+    def check_cluster_labels(self, jobs: Collection[str]) -> None:
+        """Raise AlertingError if an active target of these jobs has neither a cluster nor a namespace label."""
+        targets = self._get("/api/v1/targets?state=active").get("activeTargets") or []
+        names = sorted(
+            f"{labels.get('instance') or 'unnamed':.200} (job {labels['job']})"
+            for labels in (target.get("labels") or {} for target in targets)
+            if labels.get("job") in jobs and not (labels.get("cluster") or labels.get("namespace"))
+        )
+        if names:
+            more = f" and {len(names) - _MAX_NAMED_TARGETS} more" if len(names) > _MAX_NAMED_TARGETS else ""
+            raise AlertingError(
+                f"These targets of {self._url} have neither a cluster nor a namespace label: "
+                f"{', '.join(names[:_MAX_NAMED_TARGETS])}{more}. The alerts of one cluster could hide the failure of "
+                "another. Add `labels: {cluster: NAME}` to the job's static_configs, or set the label in its "
+                "relabel_configs, and reload Prometheus. Rules do not see external_labels. Prometheus was not reloaded."
+            )
 
     def find_slow_scrapes(self, max_interval: float) -> dict[str, float]:
         """Return the scrape intervals longer than `max_interval` seconds, by job. Raises AlertingError."""
@@ -209,6 +263,21 @@ def parse_duration(text: str) -> float:
     if len(text) > 100 or not _DURATION.fullmatch(text):
         raise AlertingError(f"{text!r:.100} is not a valid duration such as 10s or 1m30s.")
     return sum(int(number) * _UNITS[unit] for number, unit in _DURATION_PART.findall(text))
+
+
+def _parse_rule(rule: Mapping[str, Any]) -> Rule:
+    def get_texts(key: str) -> dict[str, str]:
+        return {name: text for name, text in (rule.get(key) or {}).items() if text}
+
+    return Rule(
+        rule.get("name") or "",
+        rule.get("type") != "recording",
+        rule.get("query") or "",
+        round(rule.get("duration") or 0, 3),
+        round(rule.get("keepFiringFor") or 0, 3),
+        get_texts("labels"),
+        get_texts("annotations"),
+    )
 
 
 def _parse_timestamp(text: str | None) -> float | None:

@@ -7,17 +7,13 @@ from __future__ import annotations
 
 import math
 import os
-import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from ..host import service_paths
-from ..host.files import FileError
-from ..host.untrusted import MAX_BYTES
 from .errors import AlertingError
 from .prometheus import ConfigStatus
+from .rule_files import Comparison, RulesByPath
 
-_ALERT = re.compile(r"^[ \t]*(?:-[ \t]+)?[\"']?alert[\"']?:\s*[\"']?(\w+)", re.MULTILINE)
 _POLL_SECONDS = 0.5
 
 
@@ -25,18 +21,10 @@ class Server(Protocol):
     """The part of the Prometheus client that Reload needs."""
 
     def get_config_status(self) -> ConfigStatus:
-        """Return the loaded configuration's state and alerts."""
+        """Return the loaded configuration's state and rules."""
 
-
-def read_alert_names(path: str) -> list[str]:
-    """Return the alert names in a rule file, in order, or [] if the file does not exist. Raises AlertingError."""
-    try:
-        file = service_paths.read(path, MAX_BYTES)
-        return _ALERT.findall(file.data.decode()) if file else []
-    except FileError as error:
-        raise AlertingError(str(error)) from error
-    except ValueError as error:
-        raise AlertingError(f"Cannot read {path}: {error}.") from error
+    def format_query(self, query: str) -> str:
+        """Return a text that is equal for all spellings of an expression."""
 
 
 def get_latest_mtime(paths: Sequence[str]) -> float:
@@ -49,19 +37,31 @@ class Reload:
 
     Args:
         server: the Prometheus client.
-        expected: the expected alert names by rule file. The list is empty for a removed file.
+        expected: the expected rules by file. The list is empty for a removed file.
         changed_at: when the files were last changed, in seconds since the epoch.
     """
 
-    def __init__(self, server: Server, expected: Mapping[str, Sequence[str]], changed_at: float) -> None:
+    def __init__(self, server: Server, expected: RulesByPath, changed_at: float) -> None:
         self._server = server
         self._expected = expected
         self._changed_at = changed_at
 
     def is_needed(self) -> bool:
         """Return whether Prometheus is running with outdated or different files. Raises AlertingError."""
+        loaded = self._server.get_config_status()
+        # Only a reload shows whether a namesake is the removed file. The removal has modified the directory.
+        directories = [os.path.dirname(path) for path in self._compare(loaded).find_namesakes().values()]
+        removed_at = get_latest_mtime(directories) + 1 if directories else 0
         # Prometheus reports its last reload time in whole seconds.
-        return self._is_outdated(self._server.get_config_status(), math.floor(self._changed_at))
+        return self._is_outdated(loaded, math.floor(max(self._changed_at, removed_at)))
+
+    def list_warnings(self) -> list[str]:
+        """Return a warning for each loaded file that may be a copy of a removed file. Raises AlertingError."""
+        return [
+            f"Prometheus has rules from {file}, which has the same name as the removed file {path}. If a container "
+            "mounts the removed file, remove that mount."
+            for file, path in self._compare(self._server.get_config_status()).find_namesakes().items()
+        ]
 
     def trigger_and_wait(
         self, trigger: Callable[[], None], clock: Callable[[], float], sleep: Callable[[float], None], wait: float
@@ -96,22 +96,16 @@ class Reload:
                 f"Prometheus did not reload within {wait:g} s. Check that the service's reload sends SIGHUP to this "
                 "Prometheus, and that the address belongs to the same server."
             )
-        for path, names in self._expected.items():
-            if loaded.alerts.get(path, []) != list(names):
-                raise AlertingError(self._describe_rule_mismatch(path, names))
+        problem = self._compare(loaded).find_problem()
+        if problem:
+            raise AlertingError(problem)
 
     def _is_outdated(self, loaded: ConfigStatus, since: float) -> bool:
         return (
             not loaded.reload_succeeded
             or (loaded.loaded_at is not None and loaded.loaded_at < since)
-            or any(loaded.alerts.get(path, []) != list(names) for path, names in self._expected.items())
+            or bool(self._compare(loaded).find_problem())
         )
 
-    @staticmethod
-    def _describe_rule_mismatch(path: str, names: Sequence[str]) -> str:
-        if not names:
-            return f"Prometheus has loaded its configuration, but still has the rules from {path}, which was removed."
-        return (
-            f"Prometheus has loaded its configuration, but not the rules from {path}. Add this to its rule_files: "
-            f"{os.path.dirname(path)}/*.yml."
-        )
+    def _compare(self, loaded: ConfigStatus) -> Comparison:
+        return Comparison(self._expected, loaded.rules, self._server.format_query)

@@ -15,16 +15,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prom
     ConfigStatus,
     Http,
     Prometheus,
+    Rule,
     parse_duration,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import (
-    Reload,
-    get_latest_mtime,
-    read_alert_names,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import Reload, get_latest_mtime
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rule_files import read_rules
 from unit.notify.webserver import serving
 
 PATH = "/etc/prometheus/rules/x.yml"
+A, B = Rule("A"), Rule("B")
 
 
 class Server:
@@ -35,6 +34,9 @@ class Server:
 
     def get_config_status(self) -> ConfigStatus:
         return self.states.pop(0) if len(self.states) > 1 else self.states[0]
+
+    def format_query(self, query: str) -> str:
+        return query
 
 
 class Clock:
@@ -48,7 +50,7 @@ class Clock:
         self.now += seconds
 
 
-def wait_for_reload(server: Server, expected: dict[str, list[str]], wait: float = 5.0) -> Clock:
+def wait_for_reload(server: Server, expected: dict[str, list[Rule]], wait: float = 5.0) -> Clock:
     clock = Clock()
     Reload(server, expected, 0).trigger_and_wait(lambda: None, clock, clock.sleep, wait)
     return clock
@@ -57,21 +59,21 @@ def wait_for_reload(server: Server, expected: dict[str, list[str]], wait: float 
 @pytest.mark.parametrize(
     ("loaded", "needed"),
     [
-        (ConfigStatus(100, True, {PATH: ["A"]}), False),
-        (ConfigStatus(99, True, {PATH: ["A"]}), True),
-        (ConfigStatus(100, False, {PATH: ["A"]}), True),
-        (ConfigStatus(100, True, {PATH: ["A", "B"]}), True),
+        (ConfigStatus(100, True, {PATH: [A]}), False),
+        (ConfigStatus(99, True, {PATH: [A]}), True),
+        (ConfigStatus(100, False, {PATH: [A]}), True),
+        (ConfigStatus(100, True, {PATH: [A, B]}), True),
         (ConfigStatus(100, True, {}), True),
-        (ConfigStatus(None, True, {PATH: ["A"]}), False),
+        (ConfigStatus(None, True, {PATH: [A]}), False),
     ],
 )
 def test_reload_is_needed_only_if_outdated(loaded: ConfigStatus, needed: bool) -> None:
-    assert Reload(Server(loaded), {PATH: ["A"]}, 100.9).is_needed() is needed
+    assert Reload(Server(loaded), {PATH: [A]}, 100.9).is_needed() is needed
 
 
 def test_reload_waits_until_the_rules_are_loaded() -> None:
-    before, reading, done = ConfigStatus(900, True), ConfigStatus(1000, True), ConfigStatus(1000, True, {PATH: ["A"]})
-    assert wait_for_reload(Server(before, before, reading, done), {PATH: ["A"]}).now == 1001.5
+    before, reading, done = ConfigStatus(900, True), ConfigStatus(1000, True), ConfigStatus(1000, True, {PATH: [A]})
+    assert wait_for_reload(Server(before, before, reading, done), {PATH: [A]}).now == 1001.5
 
 
 def test_a_rejected_configuration_is_reported_immediately() -> None:
@@ -89,23 +91,23 @@ def test_a_reload_without_effect_is_reported() -> None:
 
 def test_a_missing_rule_file_is_reported_with_the_line_to_add() -> None:
     with pytest.raises(AlertingError, match=r"rule_files: /etc/prometheus/rules/\*\.yml"):
-        wait_for_reload(Server(ConfigStatus(1000, True)), {PATH: ["A"]})
+        wait_for_reload(Server(ConfigStatus(1000, True)), {PATH: [A]})
     with pytest.raises(AlertingError, match=r"still has the rules from .*, which was removed"):
-        wait_for_reload(Server(ConfigStatus(1000, True, {PATH: ["A"]})), {PATH: []})
+        wait_for_reload(Server(ConfigStatus(1000, True, {PATH: [A]})), {PATH: []})
 
 
-def test_alert_names_are_read_from_a_rule_file(tmp_path: Path) -> None:
+def test_alert_names_are_read_from_an_invalid_rule_file(tmp_path: Path) -> None:
     file = tmp_path / "rules.yml"
     file.write_text(
         'groups:\n- rules:\n  - alert: A\n    expr: "alert: no"\n  - expr: x\n    alert: "B"\n  - record: c\n'
     )
-    assert read_alert_names(str(file)) == ["A", "B"]
-    assert read_alert_names(str(tmp_path / "none")) == []
+    assert read_rules(str(file)) == [A, B]
+    assert read_rules(str(tmp_path / "none")) == []
     assert get_latest_mtime([str(file), str(tmp_path / "none")]) == file.stat().st_mtime
     assert get_latest_mtime([]) == 0
     file.write_bytes(b"\xff")
     with pytest.raises(AlertingError, match="Cannot read"):
-        read_alert_names(str(file))
+        read_rules(str(file))
 
 
 def make_prometheus(**answers: Any) -> Prometheus:
@@ -122,7 +124,7 @@ def test_config_status_is_parsed() -> None:
     groups = [{"file": PATH, "rules": [{"name": "A"}]}, {"file": PATH, "rules": [{"name": "B"}]}]
     info = {"lastConfigTime": "2026-01-01T00:00:00Z", "reloadConfigSuccess": True}
     assert make_prometheus(runtimeinfo=info, rules={"groups": groups}).get_config_status() == ConfigStatus(
-        1767225600.0, True, {PATH: ["A", "B"]}
+        1767225600.0, True, {PATH: [Rule("A", expr=""), Rule("B", expr="")]}
     )
     info["lastConfigTime"] = "2026-01-01T01:00:00.123456789+01:00"
     assert make_prometheus(runtimeinfo=info, rules={"groups": None}).get_config_status() == ConfigStatus(

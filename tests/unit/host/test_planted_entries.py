@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.drill_report import ActionModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import read_alert_names
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import rule_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import directories, textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import TYPES
@@ -66,7 +66,7 @@ def test_only_an_operator_trusts_supplementary_groups(
 def test_alert_names_are_not_read_through_a_link_of_another_user(attacker: Attacker) -> None:
     attacker.run("ln -s ../private/file rules.yml")
     with pytest.raises(CustodesError, match="link that another user"):
-        read_alert_names(str(attacker.home / "rules.yml"))
+        rule_files.read_rules(str(attacker.home / "rules.yml"))
 
 
 @pytest.fixture
@@ -81,7 +81,7 @@ def fifo(tmp_path: Path) -> Iterator[Path]:
 
 
 def read_rules(path: Path) -> list[str]:
-    return read_alert_names(str(path))
+    return [rule.name for rule in rule_files.read_rules(str(path))]
 
 
 def search_log(path: Path) -> bool:
