@@ -17,10 +17,12 @@ from ansible.plugins.action import ActionBase
 
 # Ansible loads this plugin before it forks, so these imports are already loaded for the modules that run later.
 from ansible_collections.custodes.security_dr.plugins.action import vault_cluster_info as _in_process  # noqa: F401
+from ansible_collections.custodes.security_dr.plugins.module_utils.host import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock, process, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.metrics import render_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor, hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as _client  # noqa: F401
 
@@ -43,6 +45,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "failed_task": {"type": "str", "default": ""},
     "logs": {"type": "list", "elements": "dict", "default": []},
     "versions": {"type": "dict", "default": {}},
+    "metrics_file": {"type": "path"},
 }
 
 
@@ -89,9 +92,21 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             options["problem"] = Redactor(None).text(options["problem"] or "")
             names = ("objective", "rpo_objective", "problem", "failed_task", "versions")
             details: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}
-            return recovery.end(report.RunResult(status, **details), now, options["logs"])
+            result = recovery.end(report.RunResult(status, **details), now, options["logs"])
+            return _write_metrics(options["metrics_file"], result, now) if writes else result
         except (RecoveryError, FileError) as error:
             return {"failed": True, "msg": Redactor(options).text(str(error)), "error_type": type(error).__name__}
+
+
+def _write_metrics(path: str | None, result: dict[str, Any], now: datetime) -> dict[str, Any]:
+    if not path:
+        return result
+    try:
+        textfile.write(path, render_metrics(result["record"], now.timestamp()))
+    except FileError as error:
+        # The record is already written, and a missing annotation must not fail a recovery.
+        return {**result, "warnings": [*result.get("warnings", []), str(error)]}
+    return result
 
 
 def _refuse_credentials(nodes: list[str]) -> None:

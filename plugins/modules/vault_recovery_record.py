@@ -129,6 +129,11 @@ options:
       - Name of the task that failed.
     type: str
     default: ""
+  metrics_file:
+    description:
+      - File for the node_exporter textfile collector, with the end time and the result of the recovery. Used if
+        O(state=finished) or O(state=failed). If the file cannot be written, the module only warns.
+    type: path
   versions:
     description:
       - Software versions to include in the record.

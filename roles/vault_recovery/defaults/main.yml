@@ -65,6 +65,8 @@ vault_recovery_redundancy_timeout: 120
 # Directory on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs its own
 # directory.
 vault_recovery_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/vault-recovery"
+# Path on the controller to a metrics file for the node_exporter textfile collector. The Grafana dashboard shows it as an annotation.
+vault_recovery_metrics_file: ""
 # Lock on each node, which prevents a simultaneous recovery from another controller. A reboot removes it.
 vault_recovery_lock_path: /run/vault-recovery.lock
 # ID of another recovery whose locks you want to take over. Set it only if you know that the other recovery's

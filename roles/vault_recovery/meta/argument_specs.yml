@@ -156,6 +156,12 @@ argument_specs:
           - Each run writes its record as C(recovery-TIME.json), C(recovery-TIME.md) and C(recovery-TIME.html), even if
             the recovery failed. The HTML page is self-contained.
         type: path
+      vault_recovery_metrics_file:
+        description:
+          - Path on the controller to a metrics file for the node_exporter textfile collector. It contains the end time
+            and the result of the last recovery. Each cluster needs its own file.
+        type: str
+        default: ""
       vault_recovery_lock_path:
         description:
           - Path to the lock on each node, which prevents a simultaneous recovery of the same cluster from another

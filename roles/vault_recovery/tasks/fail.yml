@@ -41,6 +41,7 @@
     failed_task: "{{ ansible_failed_task.name | default(omit) }}"
     problem: "{{ __vault_recovery_problems | unique | join(' ') | trim }}"
     logs: "{{ __vault_recovery_node_logs.results | default([]) + __vault_recovery_controller_logs.results | default([]) }}"
+    metrics_file: "{{ __vault_recovery_metrics_file }}"
     versions:
       ansible: "{{ ansible_version.full }}"
   register: __vault_recovery_record

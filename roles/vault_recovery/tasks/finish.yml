@@ -5,6 +5,7 @@
     directory: "{{ __vault_recovery_directory }}"
     objective: "{{ vault_recovery_rto }}"
     rpo_objective: "{{ vault_recovery_rpo }}"
+    metrics_file: "{{ __vault_recovery_metrics_file }}"
     versions:
       ansible: "{{ ansible_version.full }}"
   register: __vault_recovery_record

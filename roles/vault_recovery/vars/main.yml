@@ -39,6 +39,8 @@ __vault_recovery_accepted_risks: >-
 __vault_recovery_is_drill: false
 # Relative paths are relative to the directory in which ansible-playbook was started. By default, modules would resolve
 # them against the playbook's directory.
+# The restore of a drill is not a recovery of the cluster.
+__vault_recovery_metrics_file: "{{ vault_recovery_metrics_file if vault_recovery_metrics_file and dr_drill_part is not defined else omit }}"
 __vault_recovery_directory: "{{ vault_recovery_directory | custodes.security_dr.controller_path }}"
 __vault_recovery_snapshot: "{{ vault_recovery_snapshot | custodes.security_dr.controller_path }}"
 __vault_recovery_ca_cert: "{{ vault_recovery_ca_cert | custodes.security_dr.controller_path }}"

@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The Grafana dashboard is valid, its panels do not overlap, and it uses only metrics that exist."""
+"""The Grafana dashboard links every alert, respects the cluster, and uses only metrics that exist.
+
+tests/integration/test_dashboard_schema.py checks the schema and the queries.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from jsonschema import Draft202012Validator
+import yaml
 
 ROLES = Path(__file__).resolve().parents[3] / "roles"
 DASHBOARD = json.loads((ROLES / "monitoring_rules" / "files" / "security-infrastructure.json").read_text())
@@ -20,116 +23,39 @@ PANELS: list[dict[str, Any]] = DASHBOARD["panels"]
 DATA_PANELS = [panel for panel in PANELS if panel["type"] != "row"]
 EXPRESSIONS = [target["expr"] for panel in DATA_PANELS for target in panel["targets"]]
 RULES = "".join(path.read_text() for path in sorted(ROLES.glob("*/files/*.rules.yml")))
-
-DATA_SOURCE = {"const": {"type": "prometheus", "uid": "${datasource}"}}
-COUNT = {"type": "integer", "minimum": 0}
-TEXT = {"type": "string", "minLength": 1}
-# Source: Grafana's documentation, "JSON model". This schema rejects unknown keys, although Grafana ignores them.
-SCHEMA = {
-    "type": "object",
-    "additionalProperties": False,
-    "required": ["uid", "title", "schemaVersion", "version", "panels", "templating", "time"],
-    "properties": {
-        "uid": {"type": "string", "pattern": "^[A-Za-z0-9_-]{1,40}$"},
-        "title": TEXT,
-        "description": TEXT,
-        "tags": {"type": "array", "items": TEXT, "uniqueItems": True},
-        "schemaVersion": {"type": "integer", "minimum": 36},
-        "version": COUNT,
-        "editable": {"type": "boolean"},
-        "graphTooltip": {"enum": [0, 1, 2]},
-        "refresh": {"type": "string", "pattern": "^[0-9]+[smh]$"},
-        "timezone": {"enum": ["browser", "utc", ""]},
-        "time": {"type": "object", "required": ["from", "to"]},
-        "annotations": {"type": "object", "required": ["list"]},
-        "links": {"type": "array"},
-        "templating": {
-            "type": "object",
-            "required": ["list"],
-            "properties": {
-                "list": {
-                    "type": "array",
-                    "items": {
-                        "type": "object",
-                        "required": ["name", "type", "query"],
-                        "properties": {"name": TEXT, "type": {"enum": ["datasource", "query"]}},
-                    },
-                }
-            },
-        },
-        "panels": {"type": "array", "minItems": 1, "items": {"$ref": "#/$defs/panel"}},
-    },
-    "$defs": {
-        "panel": {
-            "type": "object",
-            "additionalProperties": False,
-            "required": ["id", "type", "title", "gridPos"],
-            "properties": {
-                "id": {"type": "integer", "minimum": 1},
-                "type": {"enum": ["row", "stat", "timeseries"]},
-                "title": TEXT,
-                "description": {"type": "string"},
-                "collapsed": {"type": "boolean"},
-                "panels": {"type": "array", "maxItems": 0},
-                "gridPos": {
-                    "type": "object",
-                    "additionalProperties": False,
-                    "required": ["h", "w", "x", "y"],
-                    "properties": {
-                        "h": COUNT,
-                        "w": {"type": "integer", "minimum": 1, "maximum": 24},
-                        "x": COUNT,
-                        "y": COUNT,
-                    },
-                },
-                "datasource": DATA_SOURCE,
-                "options": {"type": "object"},
-                "fieldConfig": {
-                    "type": "object",
-                    "required": ["defaults", "overrides"],
-                    "properties": {
-                        "defaults": {"type": "object", "required": ["unit"]},
-                        "overrides": {"type": "array"},
-                    },
-                },
-                "targets": {
-                    "type": "array",
-                    "minItems": 1,
-                    "items": {
-                        "type": "object",
-                        "additionalProperties": False,
-                        "required": ["refId", "expr", "datasource"],
-                        "properties": {
-                            "refId": {"type": "string", "pattern": "^[A-Z]$"},
-                            "expr": TEXT,
-                            "legendFormat": {"type": "string"},
-                            "datasource": DATA_SOURCE,
-                            "instant": {"type": "boolean"},
-                            "range": {"type": "boolean"},
-                        },
-                    },
-                },
-            },
-            "if": {"properties": {"type": {"const": "row"}}},
-            "else": {"required": ["datasource", "fieldConfig", "options", "targets"]},
-        }
-    },
-}
+ANNOTATIONS: list[dict[str, Any]] = DASHBOARD["annotations"]["list"]
 
 
-def find_schema_errors(dashboard: Any) -> list[str]:
-    Draft202012Validator.check_schema(SCHEMA)
-    return [error.message for error in Draft202012Validator(SCHEMA).iter_errors(dashboard)]
+def list_metrics(expression: str) -> set[str]:
+    bare_expression = re.sub(r"\{[^}]*\}|\[[^]]*\]|\b(by|on) \([^)]*\)|\w+\(", " ", expression)
+    return set(re.findall(r"\b[a-z]\w*_\w+|\bup\b|\bALERTS\b", bare_expression))
 
 
-def test_the_dashboard_matches_the_schema() -> None:
-    assert find_schema_errors(DASHBOARD) == []
+def test_each_alert_links_to_its_runbook() -> None:
+    (table,) = [panel for panel in PANELS if panel["type"] == "table"]
+    (column,) = table["fieldConfig"]["overrides"]
+    properties = {item["id"]: item["value"][0] for item in column["properties"]}
+    links = {
+        name: properties["links"]["url"].replace("${__value.text}", page["text"])
+        for name, page in properties["mappings"]["options"].items()
+    }
+    files = [yaml.load(path.read_text(), yaml.CSafeLoader) for path in ROLES.glob("*/files/*.rules.yml")]
+    rules = [rule for file in files for group in file["groups"] for rule in group["rules"] if "alert" in rule]
+    runbooks = {rule["alert"]: rule["annotations"]["runbook_url"] for rule in rules}
+    assert links == runbooks, 'security-infrastructure.json needs one line for each alert: "Name": {"text": "runbook"}'
 
 
-@pytest.mark.parametrize("key", ["title", "gridPos", "targets", "datasource"])
-def test_the_schema_refuses_a_panel_without_a_required_key(key: str) -> None:
-    invalid_panel = {name: value for name, value in DATA_PANELS[0].items() if name != key}
-    assert find_schema_errors({**DASHBOARD, "panels": [invalid_panel]})
+def test_each_query_uses_the_selected_data_source_and_cluster() -> None:
+    for query in [*ANNOTATIONS, *(target for panel in DATA_PANELS for target in panel["targets"])]:
+        assert query["datasource"] == {"type": "prometheus", "uid": "${datasource}"}
+        assert not list_metrics(re.sub(r'\w+\{[^}]*cluster=~"\$cluster\|"\}', "", query["expr"])), query["expr"]
+
+
+def test_annotations_use_documented_metrics() -> None:
+    assert [annotation["name"] for annotation in ANNOTATIONS] == ["Backups", "Recoveries", "Drills"]
+    for annotation in ANNOTATIONS:
+        (metric,) = list_metrics(annotation["expr"])
+        assert f"`{metric}`" in (ROLES.parent / "docs/reference/metrics.md").read_text()
 
 
 def test_ids_are_unique() -> None:
@@ -152,12 +78,11 @@ def test_panels_do_not_overlap_and_fit_the_grid() -> None:
 
 def test_each_variable_exists_and_is_used() -> None:
     names = {variable["name"] for variable in DASHBOARD["templating"]["list"]}
-    assert set(re.findall(r"\$\{?(\w+)", json.dumps(DASHBOARD))) == names
+    assert set(re.findall(r"\$\{?(\w+)", json.dumps(DASHBOARD))) - {"__all", "__value"} == names
 
 
 @pytest.mark.parametrize("expression", EXPRESSIONS)
 def test_each_metric_is_used_by_an_alert(expression: str) -> None:
-    bare_expression = re.sub(r"\{[^}]*\}|\[[^]]*\]|\b(by|on) \([^)]*\)", "", expression)
-    metrics = set(re.findall(r"\b[a-z]\w*_\w+|\bup\b|\bALERTS\b", bare_expression)) - {"ALERTS"}
+    metrics = list_metrics(expression)
+    assert metrics
     assert all(re.search(rf"\b{metric}\b", RULES) for metric in metrics), metrics
-    assert metrics or "ALERTS" in bare_expression

@@ -61,6 +61,15 @@ def test_refuses_a_node_with_credentials_before_it_writes(directory: str, node: 
     assert not Path(directory).exists()
 
 
+def test_writes_a_metric_and_only_warns_if_that_fails(directory: str, tmp_path: Path) -> None:
+    for file in (tmp_path / "recovery.prom", tmp_path / "missing/recovery.prom"):
+        run_task(directory=directory, state="started", nodes=NODES)
+        result = run_task(directory=directory, state="failed", metrics_file=str(file))
+        assert (result.get("failed"), "warnings" in result) == (None, not file.exists())
+    metric = f'custodes_recovery_last_run_timestamp_seconds{{result="failed",node="{NODES[0]}"}} '
+    assert metric in (tmp_path / "recovery.prom").read_text()
+
+
 def test_problem_has_no_password_of_a_url(directory: str) -> None:
     run_task(directory=directory, state="started", nodes=NODES)
     record = run_task(directory=directory, state="failed", problem="https://bob:Sesame@transit is sealed.")["record"]
