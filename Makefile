@@ -28,14 +28,14 @@ unit: setup ## the quick loop: no network, no servers, seconds
 unit-all: setup ## also the slow unit tests: Hypothesis, real timeouts, and those that try every kill point, race or byte
 	@$(LAYERS) unit-all
 
-lint: setup ## ruff, mypy --strict, ansible-lint (production), changelog fragments, generated tables, the artefact as Galaxy checks it
+lint: setup ## ruff, mypy --strict, ansible-lint (production), promtool, changelog fragments, generated tables, the artefact as Galaxy checks it
 	@$(LAYERS) lint
 
 sanity: setup ## ansible-test sanity, zero ignores
 	@$(LAYERS) sanity
 
-integration: setup ## real servers on loopback (the first run builds Loki, step-ca and Vault: 7 to 14 minutes)
-	@$(LAYERS) openbao loki step-ca integration drills vault integration-vault
+integration: setup ## real servers on loopback (the first run builds Loki, step-ca, Alertmanager and Vault: 8 to 16 minutes)
+	@$(LAYERS) openbao loki step-ca alertmanager integration drills vault integration-vault
 
 molecule: setup ## roles and playbooks on hosts with systemd: containers of this machine, which takes root or sudo
 	@$(LAYERS) loki molecule molecule-alerts vault molecule-vault

@@ -66,6 +66,7 @@ def _lint() -> list[Command]:
         ["mypy", *(f"--package={name}" for name in packages), *(f"--module={name}" for name in modules)],
         [PYTHON, "-m", "tools.ansible_lint"],
         ["antsibull-changelog", "lint"],
+        [PYTHON, "-m", "tools.alert_rules"],
         [PYTHON, "-m", "tools.reference", "--check"],
         [PYTHON, "-m", "tools.artefact"],
         [PYTHON, "-m", "tools.docs"],
@@ -101,6 +102,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "openbao": lambda: _program("openbao"),
     "loki": lambda: _program("loki"),
     "step-ca": lambda: _program("step-ca"),
+    "alertmanager": lambda: _program("alertmanager") + _program("amtool"),
     "vault": lambda: _program("vault"),
     "integration": lambda: _integration("not vault", 4),
     "integration-vault": lambda: _integration("vault or both_products", 2),
@@ -115,7 +117,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
 }
 
 NEEDS = {
-    "integration": ("openbao", "loki", "step-ca"),
+    "integration": ("openbao", "loki", "step-ca", "alertmanager"),
     "integration-vault": ("vault",),
     "drills": ("openbao", "loki"),
     "molecule": ("loki",),
@@ -144,7 +146,7 @@ PORT_RANGES = {
 """Number of the first port range of each layer, see `lab.processes`. The other layers use range 10."""
 
 # There are more lanes than cores, because a lane mostly waits for servers and hosts. Layers that need only CPU time run
-# with nice, see `LOW_PRIORITY`. With empty caches, the last lane builds two servers. Benchmarks are not included:
+# with nice, see `LOW_PRIORITY`. With empty caches, the last lane builds three servers. Benchmarks are not included:
 # `make bench` needs an idle machine.
 LANES: list[list[str]] = [
     ["openbao", "integration"],
@@ -156,7 +158,7 @@ LANES: list[list[str]] = [
     ["unit-all"],
     ["lint"],
     ["sanity"],
-    ["loki", "step-ca"],
+    ["loki", "step-ca", "alertmanager"],
 ]
 LOW_PRIORITY = {"lint", "sanity"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.

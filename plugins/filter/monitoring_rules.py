@@ -10,7 +10,8 @@ name: monitoring_rules
 short_description: Select the alert rules for one Prometheus server from a file with all rules
 version_added: 1.0.0
 description:
-  - Keeps the rules of the given components, replaces the job names, and adds labels.
+  - Keeps the rules of the given components, replaces the job names, adds labels, and applies overrides.
+  - Warns if an override makes an alert miss the objective of two minutes.
 author: the custodes.security_dr authors (@custodes)
 positional: _input
 options:
@@ -35,6 +36,38 @@ options:
     description: Additional labels for every alert.
     type: dict
     default: {}
+  overrides:
+    description:
+      - Changes by alert name. The keys are C(enabled), C(threshold), C(for), C(keep_firing_for), C(severity), C(labels)
+        and C(annotations).
+      - If an alert has a warning rule and a critical rule, the keys C(warning) and C(critical) contain the changes for
+        one of them.
+    type: dict
+    default: {}
+  runbook_url:
+    description:
+      - URL of the directory with the runbooks of the alerts. By default, the links lead to the repository of the
+        collection.
+    type: str
+    default: ""
+  expected_targets:
+    description: Minimum number of scrape targets, by the job names in the rule file.
+    type: dict
+    default: {}
+  scrape_configs:
+    description:
+      - Scrape jobs in the syntax of Prometheus. The number of static targets of each job is the default for
+        O(expected_targets).
+      - Each static Vault target must have the label C(cluster).
+    type: list
+    elements: dict
+    default: []
+  other_jobs:
+    description:
+      - Whether Prometheus may have jobs besides O(scrape_configs). If V(false), no target is expected for any other
+        job.
+    type: bool
+    default: true
 """
 
 EXAMPLES = r"""
@@ -52,11 +85,15 @@ _value:
   sample: {groups: [{name: monitoring-health, rules: []}]}
 """
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
 from ansible.errors import AnsibleFilterError
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import targets
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.budget import describe_late_alerts
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import apply_overrides
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rules import select
 
 
@@ -66,12 +103,24 @@ def monitoring_rules(
     prometheus: str,
     jobs: Mapping[str, str] | None = None,
     labels: Mapping[str, str] | None = None,
+    *,
+    overrides: Mapping[str, Any] | None = None,
+    runbook_url: str = "",
+    expected_targets: Mapping[str, Any] | None = None,
+    scrape_configs: Sequence[Mapping[str, Any]] = (),
+    other_jobs: bool = True,
 ) -> dict[str, Any]:
-    """Return the selected rules; see `select`."""
+    """Return the rules for one Prometheus server; see DOCUMENTATION."""
     try:
-        return select(source, components, jobs or {}, prometheus, labels or {})
+        standard = select(source, components, jobs or {}, prometheus, labels or {})
+        rules = apply_overrides(standard, overrides or {}, runbook_url, source)
+        targets.check_cluster_labels(scrape_configs, jobs or {})
+        expected = targets.count_expected(source, jobs or {}, scrape_configs, other_jobs, expected_targets or {})
     except AlertingError as error:
         raise AnsibleFilterError(str(error)) from error
+    for warning in describe_late_alerts(standard, rules):
+        Display().warning(warning)
+    return targets.add_expected(rules, expected)
 
 
 class FilterModule:

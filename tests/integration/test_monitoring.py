@@ -10,6 +10,7 @@ test prints the time of each alert.
 
 from __future__ import annotations
 
+import resource
 import sys
 import time
 from collections.abc import Iterator
@@ -70,7 +71,9 @@ class Site:
         }
         for prometheus, peer in ((self.primary, self.secondary), (self.secondary, self.primary)):
             prometheus.configure({"prometheus": [f"127.0.0.1:{peer.port}"], **targets}, [RULES], addresses, **INTERVALS)
-        for server in (*self.alertmanagers, self.primary, self.secondary):
+        self.blind = Prometheus(directory / "blind", "blind")
+        self.blind.configure({"prometheus": [f"127.0.0.1:{self.blind.port}"], **targets}, [RULES], addresses)
+        for server in (*self.alertmanagers, self.primary, self.secondary, self.blind):
             stack.callback(server.kill)
             server.start()
         for cluster in (self.sealed, self.killed):
@@ -85,11 +88,12 @@ class Site:
             "params": {"format": ["prometheus"]},
             "tls_config": {"ca_file": str(clusters[0].ca_file)},
             "static_configs": [
-                {"targets": [address.removeprefix("https://") for cluster in clusters for address in cluster.addresses]}
+                {"targets": [cluster.addresses[0].removeprefix("https://")], "labels": {"cluster": str(number)}}
+                for number, cluster in enumerate(clusters)
             ],
         }
 
-    def _metrics(self) -> str:
+    def _metrics(self, _path: str) -> str:
         lines = 100 * (time.monotonic() - self.began)
         delivered = lines if self.stopped_at is None else 100 * (self.stopped_at - self.began)
         return (
@@ -133,19 +137,24 @@ def test_every_alert_arrives_in_time(site: Site, capsys: pytest.CaptureFixture[s
         )
 
     wait_for("all targets are up on both Prometheus servers", healthy, 90)
-    time.sleep(60)  # Collect samples for rate(), and check that no unexpected alert fires meanwhile.
+    # Collect samples for rate(). Neither a healthy site nor a pause of 25 s may fire an alert meanwhile.
+    site.primary.pause()
+    time.sleep(25)
+    site.primary.resume()
+    time.sleep(35)
     # VaultNoFailureTolerance may fire, because each of the two Vault clusters has only one node.
     assert site.arrived() <= {"VaultNoFailureTolerance"}
     start_time = site.stopped_at = time.monotonic()
     site.overdue = True
+    # Every write fails, as on a full disk.
+    resource.prlimit(site.blind.pid or -1, resource.RLIMIT_FSIZE, (0, 0))
     site.killed.nodes[0].kill()
     site.sealed.client(token=site.sealed.root_token).sys.seal()
     site.alertmanagers[0].kill()
-    arrived = seconds_until(
-        site,
-        {"VaultDown", "VaultSealed", "LogPipelineDown", "CertificateRenewalFailing", "AlertmanagerDown"},
-        start_time,
-    )
+    other_alerts = {"LogPipelineDown", "CertificateRenewalFailing", "PrometheusNotIngesting"}
+    arrived = seconds_until(site, {"VaultDown", "VaultSealed", "AlertmanagerDown", *other_alerts}, start_time)
+    evaluated = {rule["name"]: rule.get("state") for rule in site.blind.rules()[0]["rules"]}
+    assert (evaluated["Watchdog"], evaluated["PrometheusNotIngesting"]) == ("inactive", "firing")
     start_time = time.monotonic()
     site.primary.kill()
     arrived.update(seconds_until(site, {"PrometheusDown"}, start_time))
@@ -153,5 +162,5 @@ def test_every_alert_arrives_in_time(site: Site, capsys: pytest.CaptureFixture[s
         rounded = {name: round(seconds) for name, seconds in arrived.items()}
         sys.stdout.write(f"\nseconds from the fault to the receiver: {rounded}\n")
     target_down_alerts = {"PrometheusDown", "AlertmanagerDown", "VaultDown", "VaultSealed"}
-    assert set(arrived) == target_down_alerts | {"LogPipelineDown", "CertificateRenewalFailing"}
+    assert set(arrived) == target_down_alerts | other_alerts
     assert {name: arrived[name] for name in target_down_alerts if arrived[name] > TARGET_DOWN_GOAL} == {}

@@ -18,7 +18,9 @@ from typing import Any
 import pytest
 import requests
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import budget
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import GROUP_WAIT
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.targets import EXPECTED
 from lab.cases import refusals
 from lab.debian import debian_program
 from lab.playbook import FORKED_MODULES, Finished, Playbook
@@ -26,6 +28,7 @@ from lab.prometheus import Prometheus
 from unit.local_attacker import start_attacker
 
 PROMTOOL = debian_program("prometheus", "promtool")
+GROUPS = ["monitoring-health", "vault-snapshot", "host-detection", "dr-drill", "vault-canary"]
 SECRET = "scrape-password-7f3a"
 
 
@@ -96,7 +99,7 @@ def count_changes(result: Finished) -> int:
 def test_prometheus_evaluates_the_rules_without_a_restart(installed: Site) -> None:
     pid = installed.prometheus.pid
     alerts_by_file = alerts(installed.prometheus)
-    assert set(alerts_by_file) == {"monitoring-health.yml", "vault-snapshot.yml", "host-detection.yml", "dr-drill.yml"}
+    assert set(alerts_by_file) == {f"{group}.yml" for group in GROUPS}
     assert {"Watchdog", "PrometheusDown", "AlertmanagerDown", "VaultDown", "VaultSealed", "LogPipelineDown"} <= set(
         alerts_by_file["monitoring-health.yml"]
     )
@@ -112,7 +115,7 @@ def secondary(installed: Site) -> Site:
     """Reconfigure the same Prometheus as a secondary, with one rule file and one file of scrape jobs."""
     targets = {
         "prometheus": ["a:9090", "b:9090"],
-        "vault-health": ["https://v:8200/v1/sys/health"],
+        "vault-health": {"prod": ["https://v:8200/v1/sys/health"]},
         "vault": ["v:8200"],
     }
     vault = {
@@ -126,11 +129,14 @@ def secondary(installed: Site) -> Site:
         "monitoring_rules_targets": targets,
         "monitoring_rules_scrape_options": {"vault": vault},
         "monitoring_rules_blackbox": "127.0.0.1:9115",
+        "monitoring_rules_overrides": {"HostClockSkew": {"threshold": 30, "for": "5m"}},
+        "monitoring_rules_runbook_url": "https://wiki.example/{name}",
     }
     playbook = replace(installed.playbook, variables={**installed.playbook.variables, **overrides})
     site = replace(installed, playbook=playbook)
     result = site.converge()
     assert result.rc == 0, result.output
+    assert result.flat_output.count("HostClockSkew can take 335 s") == 1
     return site
 
 
@@ -141,7 +147,10 @@ def test_a_secondary_monitors_the_primary_with_fewer_rules(secondary: Site) -> N
         for rule in yaml.safe_load(secondary.files()["monitoring-health.yml"])["groups"][0]["rules"]
     }
     assert "VaultDown" not in rules
-    assert rules["PrometheusDown"]["expr"] == 'up{job="prom.main"} == 0 or absent(up{job="prom.main"})'
+    assert rules["PrometheusDown"]["expr"].startswith('up{job="prom.main"} == 0 or absent(up{job="prom.main"})')
+    (skew,) = [rule for rule in secondary.prometheus.rules()[0]["rules"] if rule["name"] == "HostClockSkew"]
+    assert (skew["duration"], skew["annotations"]["runbook_url"]) == (300, "https://wiki.example/host-clock-skew")
+    assert "> (30)" in skew["query"]
     assert "node[.]all|vault-health" in rules["MonitoringTargetDown"]["expr"]
     scrape = secondary.rules.with_name("scrape.yml")
     jobs = {job["job_name"]: job for job in yaml.safe_load(scrape.read_text())["scrape_configs"]}
@@ -149,6 +158,7 @@ def test_a_secondary_monitors_the_primary_with_fewer_rules(secondary: Site) -> N
     assert jobs["vault"]["tls_config"] == {"ca_file": "/etc/prometheus/ca.pem"}
     assert jobs["vault"]["metrics_path"] == "/v1/sys/metrics"
     assert jobs["vault"]["static_configs"] == [{"targets": ["v:8200"], "labels": {"cluster": "prod"}}]
+    assert jobs["vault-health"]["static_configs"][0]["labels"] == {"cluster": "prod"}
     assert jobs["vault-health"]["relabel_configs"][2]["replacement"] == "127.0.0.1:9115"
 
 
@@ -184,11 +194,15 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tm
         "promtool": ({"promtool": "/nowhere/promtool"}, "Cannot run /nowhere/promtool"),
         "address": ({"url": "http://127.0.0.1:9"}, "Prometheus is not responding at http://127.0.0.1:9"),
         "authority": ({"ca_cert": "/nowhere/ca.pem"}, "Cannot use the CA certificates /nowhere/ca.pem"),
-        "secret": ({"scrape_options": {"vault": {"basic_auth": {"password": SECRET}}}}, "contains a secret"),
+        "secret": (
+            {"targets": {}, "scrape_options": {"node": {"basic_auth": {"password": SECRET}}}},
+            "contains a secret",
+        ),
         "probe": (
-            {"targets": {"vault-health": ["https://a"]}, "blackbox": ""},
+            {"targets": {"vault-health": {"prod": ["https://a"]}}, "blackbox": ""},
             "need a blackbox_exporter. Set monitoring_rules_blackbox",
         ),
+        "cluster": ({"scrape_options": {}}, "The targets of the job vault have no cluster label"),
         "lifecycle": (
             {"url": without_lifecycle.url, "directory": str(tmp_path / "none")},
             "Start it with --web.enable-lifecycle, or set the method option to service",
@@ -212,9 +226,9 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tm
 
 
 def test_rules_that_prometheus_does_not_load_are_reported(secondary: Site, tmp_path: Path) -> None:
-    result = secondary.converge(monitoring_rules_directory=str(tmp_path / "elsewhere"))
+    result = secondary.converge(monitoring_rules_directory=str(tmp_path / "elsewhere"), monitoring_rules_overrides={})
     assert result.rc != 0
-    assert f"Add this to its rule_files: {tmp_path / 'elsewhere'}/*.yml" in result.flat_output
+    assert f"differ from {tmp_path / 'elsewhere'}/monitoring-health.yml: HostClockSkew differs" in result.flat_output
     assert not list((tmp_path / "elsewhere").iterdir())
 
 
@@ -271,12 +285,7 @@ def test_the_manifest_for_kubernetes_has_the_same_rules(site: Site, tmp_path: Pa
     assert count_changes(run.run()) == 0
     resource = yaml.safe_load(manifest.read_text())
     assert (resource["kind"], resource["metadata"]["namespace"]) == ("PrometheusRule", "monitoring")
-    assert [group["name"] for group in resource["spec"]["groups"]] == [
-        "monitoring-health",
-        "vault-snapshot",
-        "host-detection",
-        "dr-drill",
-    ]
+    assert [group["name"] for group in resource["spec"]["groups"]] == GROUPS
     alert_rules = [rule for group in resource["spec"]["groups"] for rule in group["rules"] if "alert" in rule]
     assert {rule["labels"].get("team") for rule in alert_rules} == {"security"}
     (missing,) = [rule for rule in alert_rules if rule["alert"] == "HostDetectionMissing"]
@@ -285,15 +294,6 @@ def test_the_manifest_for_kubernetes_has_the_same_rules(site: Site, tmp_path: Pa
     rules.write_text(json.dumps({"groups": resource["spec"]["groups"]}))
     check_run = subprocess.run([PROMTOOL, "check", "rules", rules], capture_output=True, text=True, check=False)
     assert check_run.returncode == 0, check_run.stderr
-
-
-def parse_duration(text: str) -> int:
-    number, unit = re.fullmatch(r"(\d+)([smhd])", text).groups()  # type: ignore[union-attr]
-    return int(number) * {"s": 1, "m": 60, "h": 3600, "d": 86400}[unit]
-
-
-RETRY_SECONDS = {"PrometheusNotificationsFailing": 60, "AlertmanagerDeliveryFailing": 20}
-"""Seconds until enough retries have failed to fire the alert. Prometheus retries more slowly than Alertmanager."""
 
 
 OPERATOR_CONFIG = f"scrape_configs: [{{job_name: theirs, basic_auth: {{username: a, password: {SECRET}}}}}]\n"
@@ -384,30 +384,13 @@ def test_packaged_prometheus_gets_a_complete_configuration(rendered: Path) -> No
     }
 
 
-def test_all_alerts_arrive_within_two_minutes_and_target_down_alerts_within_one(rendered: Path) -> None:
-    """Add up the worst-case delays of each alert: scrape, timeout, window, evaluation, `for` and group_wait.
-
-    rate() drops to 0 only after a whole window without an increase, but increase() and changes() react to the first
-    sample. The backup and host detection rule groups have no time limit, because their metrics are hours old.
-    """
+def test_the_time_budget_uses_the_configured_intervals(rendered: Path) -> None:
     (group,) = yaml.safe_load((rendered / "rules" / "monitoring-health.yml").read_text())["groups"]
-    interval = parse_duration(group["interval"])
     jobs = yaml.safe_load((rendered / "prometheus.yml").read_text())["scrape_configs"]
-    assert jobs
-    scrape = max(parse_duration(job["scrape_interval"]) + parse_duration(job["scrape_timeout"]) for job in jobs)
-    latencies = {}
-    for rule in group["rules"]:
-        # LogPipelineRetrying reports a delay, not a failure.
-        if rule.get("alert") in (None, "LogPipelineRetrying") or rule["expr"] == "vector(1)":
-            continue
-        window = max(map(parse_duration, re.findall(r"\brate\([^\[]*\[(\w+)\]", rule["expr"])), default=0)
-        wait = parse_duration(GROUP_WAIT[rule["labels"]["severity"]])
-        pending = -(-parse_duration(rule.get("for", "0s")) // interval) * interval
-        repeated = RETRY_SECONDS.get(rule["alert"], 0)
-        latencies[rule["alert"]] = scrape + window + repeated + interval + pending + wait
-        if "up{" in rule["expr"]:
-            # Two failed scrapes must not fire an alert.
-            assert pending > parse_duration(jobs[0]["scrape_interval"]), rule["alert"]
-    assert len(latencies) > 20
-    assert {name: total for name, total in latencies.items() if total > 120} == {}
-    assert max(latencies[name] for name in ("PrometheusDown", "AlertmanagerDown", "VaultDown", "VaultSealed")) <= 60
+    assert group["interval"] == f"{budget.EVALUATION_INTERVAL}s"
+    assert {(job["scrape_interval"], job["scrape_timeout"]) for job in jobs} == {
+        (f"{budget.SCRAPE_INTERVAL}s", f"{budget.SCRAPE_TIMEOUT}s")
+    }
+    assert set(GROUP_WAIT.values()) == {f"{budget.GROUP_WAIT}s"}
+    expected = {rule["labels"]["job"]: rule["expr"] for rule in group["rules"] if rule.get("record") == EXPECTED}
+    assert (expected["prometheus"], expected["node"]) == ("vector(2)", "vector(0)")

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The alert rules, checked with Prometheus' promtool: each rule is valid and tested, and links to its runbook."""
+"""The alert rules, checked with Prometheus' promtool: each rule is tested, and links to its runbook."""
 
 from __future__ import annotations
 
@@ -11,13 +11,18 @@ import re
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import budget
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import THRESHOLD
 from lab.debian import debian_program
 from lab.processes import Server
+from lab.situations import HISTORY, SITUATIONS, STEP, Situation, read_rules
 
 ROOT = Path(__file__).resolve().parents[2]
+ALL_RULES = read_rules()
 RULES = sorted((ROOT / "roles").glob("*/files/*.rules.yml"))
 TESTS = sorted(Path(__file__).with_name("rules").glob("*.test.yml"))
 
@@ -39,9 +44,13 @@ def test_there_are_rules_and_tests() -> None:
     assert TESTS
 
 
-@pytest.mark.parametrize("file", RULES, ids=lambda path: path.name)
-def test_the_rules_are_valid(promtool: str, file: Path) -> None:
-    run(promtool, "check", "rules", str(file))
+def with_records(alerts: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Return the alerts, preceded by the recording rules that they use directly or indirectly."""
+    rules = alerts
+    for rule in reversed(ALL_RULES):
+        if "record" in rule and any(rule["record"] in user["expr"] for user in rules):
+            rules = [rule, *rules]
+    return rules
 
 
 def split(file: Path, directory: Path) -> Iterator[Path]:
@@ -54,13 +63,17 @@ def split(file: Path, directory: Path) -> Iterator[Path]:
     (source,) = tests["rule_files"]
     (group,) = yaml.safe_load((file.parent / source).read_text())["groups"]
     for number, test in enumerate(tests["tests"]):
-        assert set(test) == {"name", "interval", "input_series", "alert_rule_test"}, test["name"]
-        alert_names = {case["alertname"] for case in test["alert_rule_test"]}
+        cases = [case["alertname"] for case in test.get("alert_rule_test", [])]
+        cases += re.findall(
+            r'alertname=~?"([^"]+)"', "".join(case["expr"] for case in test.get("promql_expr_test", []))
+        )
+        alert_names = {name for names in cases for name in names.split("|")}
+        assert alert_names, test["name"]
         alerts = [rule for rule in group["rules"] if rule.get("alert") in alert_names]
         assert alert_names == {rule["alert"] for rule in alerts}, test["name"]
-        records = [rule for rule in group["rules"] if "record" in rule]
-        uses_records = any(rule["record"] in json.dumps(alerts) for rule in records)
-        rules = [rule for rule in group["rules"] if rule in alerts or (uses_records and rule in records)]
+        for sample in (sample for case in test.get("promql_expr_test", []) for sample in case.get("exp_samples", [])):
+            sample["value"] = float(sample["value"])
+        rules = with_records(alerts)
         (directory / f"{number}.rules.yml").write_text(json.dumps({"groups": [{**group, "rules": rules}]}))
         test_file = directory / f"{number}.test.yml"
         test_file.write_text(json.dumps({**tests, "rule_files": [f"{number}.rules.yml"], "tests": [test]}))
@@ -72,15 +85,55 @@ def test_alerts_fire_when_they_should(promtool: str, file: Path, tmp_path: Path)
     run(promtool, "test", "rules", *map(str, split(file, tmp_path)))
 
 
+def write_situation_test(situation: Situation, directory: Path) -> Path:
+    """Write a promtool test: the alert fires within its budget and keeps firing, and the near miss never fires it."""
+    fired = HISTORY + situation.budget - budget.SCRAPE_INTERVAL - budget.GROUP_WAIT
+    end = fired + 600
+    inputs = []
+    for series in situation.simulate():
+        labels = "".join(f'{name}="{value}",' for name, value in series.target._asdict().items())
+        values = series.values(HISTORY, HISTORY // STEP, (end - HISTORY) // STEP + 1)
+        text = " ".join("stale" if value is None else f"{value:f}" for value in values)
+        inputs.append({"series": series.name.replace("{", "{" + labels), "values": text})
+    firing = f'ALERTS{{alertname="{situation.alert}", alertstate="firing"'
+    queries = [
+        (HISTORY - STEP, f"absent(count_over_time({firing}}}[1d]))"),
+        (end, f'max(count_over_time({firing}, cluster="{situation.alert}"}}[605s])) == bool 61'),
+        (end, f'absent(count_over_time({firing}, cluster!="{situation.alert}"}}[1d]))'),
+    ]
+    cases = [
+        {"eval_time": f"{time}s", "expr": f"sum({query})", "exp_samples": [{"labels": "{}", "value": 1}]}
+        for time, query in queries
+    ]
+    rules = with_records([rule for rule in ALL_RULES if rule.get("alert") == situation.alert])
+    rule_file, test_file = (directory / f"{situation.alert}.{kind}.yml" for kind in ("rules", "test"))
+    rule_file.write_text(json.dumps({"groups": [{"name": "situation", "rules": rules}]}))
+    test = {"interval": f"{STEP}s", "input_series": inputs, "promql_expr_test": cases}
+    test_file.write_text(json.dumps({"rule_files": [rule_file.name], "evaluation_interval": "10s", "tests": [test]}))
+    return test_file
+
+
+def test_each_fault_fires_its_alert_without_flapping_and_no_near_miss_does(promtool: str, tmp_path: Path) -> None:
+    run(promtool, "test", "rules", *(str(write_situation_test(situation, tmp_path)) for situation in SITUATIONS))
+
+
+def test_each_alert_has_a_situation_with_its_budget_and_threshold() -> None:
+    situations = {situation.alert: situation for situation in SITUATIONS}
+    alerts = [rule for rule in ALL_RULES if rule.get("alert") not in (None, "Watchdog")]
+    assert sorted(situation.alert for situation in SITUATIONS) == sorted({rule["alert"] for rule in alerts})
+    for rule in alerts:
+        situation = situations[rule["alert"]]
+        assert budget.worst_case_seconds(rule) <= situation.budget, situation
+        assert len(set(THRESHOLD.findall(rule["expr"]))) == bool(situation.threshold), situation
+
+
 @pytest.mark.parametrize("file", RULES, ids=lambda path: path.name)
-def test_each_alert_is_tested_and_links_to_its_runbook(file: Path) -> None:
-    tests_text = "".join(path.read_text() for path in TESTS)
+def test_each_alert_links_to_its_runbook(file: Path) -> None:
     alerts = [
         rule for group in yaml.safe_load(file.read_text())["groups"] for rule in group["rules"] if "alert" in rule
     ]
     assert alerts
     for rule in alerts:
-        assert f"alertname: {rule['alert']}\n" in tests_text, "no test in which the alert fires"
         # An alert that always fires goes to a heartbeat, and must not notify on-call.
         assert rule["labels"]["severity"] in (("none",) if rule["alert"] == "Watchdog" else ("critical", "warning"))
         assert {"summary", "description", "runbook_url"} == set(rule["annotations"])

@@ -65,7 +65,11 @@ def site(tmp_path: Path) -> Iterator[Site]:
         alertmanager = Alertmanager(tmp_path, f"{receiver.http}/alerts")
         prometheus = Prometheus(tmp_path)
         prometheus.configure(
-            {}, [RULES], [alertmanager.address], evaluation_interval="1s", external_labels={"prometheus": "primary"}
+            {"prometheus": [f"127.0.0.1:{prometheus.port}"]},
+            [RULES],
+            [alertmanager.address],
+            scrape_interval="1s",
+            external_labels={"prometheus": "primary"},
         )
         agent, config = tmp_path / "custodes", tmp_path / "watchdog.json"
         zipapp.write(agent, zipapp.build(sys.executable))

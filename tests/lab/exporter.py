@@ -11,12 +11,15 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
 class Exporter:
-    """Context manager that serves a function's result as Prometheus metrics, at every URL path on loopback."""
+    """Context manager that serves a function's result as Prometheus metrics on loopback.
 
-    def __init__(self, text: Callable[[], str]) -> None:
+    The function receives the URL path of the request.
+    """
+
+    def __init__(self, text: Callable[[str], str]) -> None:
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                body = text().encode()
+                body = text(self.path).encode()
                 self.send_response(200)
                 self.send_header("Content-Type", "text/plain; version=0.0.4")
                 self.send_header("Content-Length", str(len(body)))

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate the documentation tables of role options, modules, roles and host detection rules.
+"""Generate the documentation tables of role options, modules, roles, alerts, and host detection rules.
 
 python -m tools.reference           # write them
 python -m tools.reference --check   # list outdated files, and fail if there are any
@@ -17,11 +17,14 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import THRESHOLD
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
+from lab.situations import SITUATIONS, read_rules
 from tools.checkout import ROOT
 
 LIST = ROOT / "docs" / "reference" / "contents.md"
 DETECTION = ROOT / "docs" / "guides" / "host-detection.md"
+ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 MARKUP = re.compile(r"\b[CVOBIM]\(((?:[^()]|\([^()]*\))*)\)")
 
@@ -88,15 +91,39 @@ def rules() -> str:
     return "\n".join(rows) + "\n"
 
 
+def alerts() -> str:
+    """Return the table of the tested situations."""
+    rows = ["| situation | alert | measured | budget | does not fire when |", "| --- | --- | --- | --- | --- |"]
+    for case in SITUATIONS:
+        page = re.sub(r"(?<=.)(?=[A-Z])", "-", case.alert).lower()
+        link = f"[`{case.alert}`](../runbooks/alerts/{page}.md)"
+        rows.append(f"| {case.fault} | {link} | {case.measured} s | {case.budget} s | {case.near_miss} |")
+    return "\n".join(rows) + "\n"
+
+
+def thresholds() -> str:
+    """Return the table of the defaults that an operator can override."""
+    meanings = {case.alert: case.threshold for case in SITUATIONS}
+    rows = ["| alert | severity | `for` | threshold |", "| --- | --- | --- | --- |"]
+    for rule in read_rules():
+        if "alert" in rule:
+            match = THRESHOLD.search(rule["expr"])
+            number = match[1].replace(" * 86400", "d").replace(" * 3600", "h").replace(" * 60", "m") if match else ""
+            threshold = f"`{number}`: {meanings[rule['alert']]}" if match else ""
+            rows.append(f"| `{rule['alert']}` | {rule['labels']['severity']} | {rule.get('for', '')} | {threshold} |")
+    return "\n".join(rows) + "\n"
+
+
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
-    generators = {"options": lambda: options(path.parent.name), "modules": modules, "roles": roles, "rules": rules}
+    generators = {table.__name__: table for table in (modules, roles, rules, alerts, thresholds)}
+    generators["options"] = lambda: options(path.parent.name)
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
 
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
-    files = [LIST, DETECTION, *(path / "README.md" for path in sorted((ROOT / "roles").iterdir()))]
+    files = [LIST, DETECTION, ALERTS, *(path / "README.md" for path in sorted((ROOT / "roles").iterdir()))]
     outdated = [path for path in files if path.read_text() != regenerate(path)]
     for path in outdated:
         if arguments == ["--check"]:

@@ -100,4 +100,6 @@ def test_benchmark_without_results_fails(monkeypatch: pytest.MonkeyPatch, tmp_pa
 
 def test_an_unknown_benchmark_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
     assert runner.main(["backups"]) == 2
-    assert "unknown: backups. The benchmarks are: backup, detect, " in capsys.readouterr().err
+    message = capsys.readouterr().err
+    assert message.startswith("unknown: backups. The benchmarks are: ")
+    assert "backup, " in message

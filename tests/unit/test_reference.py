@@ -9,8 +9,10 @@ import re
 from pathlib import Path
 
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.canary import job as canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import metrics as recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import metrics as snapshot
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -34,6 +36,8 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
         snapshot.render("success", {**run_metrics, "product": "OpenBao"}, [("s3", destination_metrics)])
         + detection.render(report, 1.0)
         + record.render_metrics([])
+        + recovery.render_metrics({"status": "failed", "nodes": []}, 1.0)
+        + canary.render_metrics({"name": "a", "failed_step": None, "steps": {"login": 1}}, ["login"])
     )
     rules = yaml.safe_load((ROOT / "roles/monitoring_rules/files/monitoring-health.rules.yml").read_text())
     recorded_names = [rule["record"] for rule in rules["groups"][0]["rules"] if "record" in rule]

@@ -28,13 +28,13 @@ def find_task(file: str, name: str) -> dict[str, Any]:
 def test_python_imports_nothing_from_the_working_directory() -> None:
     for file, name in (("preflight", "Python version"), ("access", "is an IP address")):
         assert find_task(f"vault_snapshot/tasks/{file}.yml", name)["ansible.builtin.command"]["argv"][1] == "-I"
-    pip = find_task("vault_snapshot/tasks/install.yml", "Install the Python packages")["ansible.builtin.pip"]
+    pip = find_task("vault_snapshot/tasks/python.yml", "Install the Python packages")["ansible.builtin.pip"]
     assert pip["virtualenv_command"].endswith(" -I -m venv")
     assert pip["chdir"] == "{{ __vault_snapshot_home }}"
 
 
 def test_requirements_file_is_private() -> None:
-    task = find_task("vault_snapshot/tasks/install.yml", "list of pinned")
+    task = find_task("vault_snapshot/tasks/python.yml", "list of pinned")
     assert (task["ansible.builtin.copy"]["mode"], task["diff"]) == ("0600", False)
 
 

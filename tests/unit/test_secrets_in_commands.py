@@ -97,7 +97,7 @@ def test_warns_if_alertmanager_publishes_a_url(kind: str, version: str, warns: b
     assert bool(describe_exposed_urls(receivers, lambda: f"amtool, version {version} (branch: HEAD)")) == warns
 
 
-@pytest.mark.parametrize(("file", "dest"), [("configure", "config_file"), ("install", "requirements.lock")])
+@pytest.mark.parametrize(("file", "dest"), [("configure", "config_file"), ("python", "requirements.lock")])
 def test_private_file_exists_before_it_gets_its_content(file: str, dest: str) -> None:
     tasks = yaml.safe_load((Path(__file__).parents[2] / f"roles/vault_snapshot/tasks/{file}.yml").read_text())
     copies = [task.get("ansible.builtin.copy", {}) for task in tasks]

@@ -221,7 +221,7 @@ def test_plugins_run_on_python_3_9() -> None:
 
 def test_execution_environment_provides_all_plugin_imports() -> None:
     requirements = (ROOT / "meta" / "ee-requirements.txt").read_text(encoding="utf-8").split()
-    # boto3 and requests install botocore and urllib3; ansible-core installs jinja2 and markupsafe.
+    # boto3 and requests install botocore and urllib3; ansible-core installs jinja2, markupsafe and yaml.
     import_names = {"pyOpenSSL": "OpenSSL"}
     packages = [re.split(r"[<>=~!]", line)[0] for line in requirements]
     provided_packages = {import_names.get(package, package) for package in packages} | {
@@ -229,6 +229,7 @@ def test_execution_environment_provides_all_plugin_imports() -> None:
         "urllib3",
         "jinja2",
         "markupsafe",
+        "yaml",
     }
     required_packages = get_top_level_packages({name for path in python_files("plugins") for name in imports(path)})
     assert required_packages - {"ansible", "ansible_collections"} - set(sys.stdlib_module_names) <= provided_packages
@@ -287,5 +288,5 @@ def test_private_variables_are_defined() -> None:
         file.read_text() for directory in ("roles", "playbooks") for file in (ROOT / directory).rglob("*.yml")
     )
     defined = {*re.findall(r"(__\w+)'?:", text), *re.findall(r"(?:register|_var): (__\w+)", text)}
-    # __param_target is a label of Prometheus.
-    assert set(re.findall(r"\b__[a-z]\w+[a-z]\b", text)) - defined - {"__param_target"} == set()
+    # __param_target is a label of Prometheus, and __value is a variable of Grafana.
+    assert set(re.findall(r"\b__[a-z]\w+[a-z]\b", text)) - defined - {"__param_target", "__value"} == set()

@@ -20,7 +20,8 @@ _LABEL_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*\Z")
 _JOB_NAME = re.compile(r"[a-zA-Z0-9_.:/-]+\Z")
 _JOB_MATCHER = re.compile(r'\bjob(=~?)"([^"]*)"')
 # Labels that identify and route alerts.
-_RESERVED = frozenset({"alertname", "severity", "component", "instance", "job", "prometheus"})
+_RESERVED = frozenset({"alertname", "severity", "component", "instance", "job", "name", "prometheus"})
+_ABOUT_THIS_SERVER = ("Watchdog", "PrometheusNotIngesting")
 
 
 def components(source: Mapping[str, Any]) -> set[str]:
@@ -53,8 +54,8 @@ def select(
         source: the content of a rule file. Rules without a `component` label are always kept.
         enabled_components: the components that this Prometheus monitors; `prometheus` is always included.
         job_names: the actual job names, keyed by the job names in the source.
-        prometheus: the name of this Prometheus, for the `prometheus` label on Watchdog. Two servers that share an
-            Alertmanager need separate heartbeats.
+        prometheus: the name of this Prometheus, for the `prometheus` label on the alerts about the server itself.
+            Two servers that share an Alertmanager need separate heartbeats.
         labels: additional labels for every alert.
 
     Returns:
@@ -63,20 +64,13 @@ def select(
     Raises:
         AlertingError: an unknown component or job, an invalid name, or the same name for two jobs.
     """
-    _reject_unknown("component", enabled_components, components(source))
-    _reject_unknown("job", job_names, jobs(source))
+    reject_unknown("component", enabled_components, components(source))
+    reject_unknown("job", job_names, jobs(source))
     for name in job_names.values():
         if not isinstance(name, str) or not _JOB_NAME.match(name):
             raise AlertingError(f"{name!r} is not a valid job name for rules: use letters, digits and _.:/-")
     _reject_duplicate_jobs(jobs(source), job_names)
-    for name, value in labels.items():
-        if not _LABEL_NAME.match(name) or name.startswith("__") or name in _RESERVED:
-            raise AlertingError(
-                f"{name!r} is not a valid label name: use letters, digits and _, do not start with a digit or "
-                f"__, and do not use {', '.join(sorted(_RESERVED))}."
-            )
-        if not isinstance(value, str):
-            raise AlertingError(f"The label {name} has the value {value!r}, which is not a string. Put it in quotes.")
+    check_labels(labels)
 
     selected_components = {*enabled_components, DEFAULT_COMPONENT}
     groups = []
@@ -86,10 +80,27 @@ def select(
     return {"groups": groups}
 
 
+def check_labels(labels: Mapping[str, Any]) -> None:
+    """Raise AlertingError unless these labels can be added to an alert."""
+    for name, value in labels.items():
+        if name == "cluster":
+            raise AlertingError(
+                "Cannot add the label cluster to alerts, because it would replace the cluster of each target. Add it "
+                "to the targets instead."
+            )
+        if not _LABEL_NAME.match(str(name)) or name.startswith("__") or name in _RESERVED:
+            raise AlertingError(
+                f"{name!r} is not a valid label name: use letters, digits and _, do not start with a digit or "
+                f"__, and do not use {', '.join(sorted(_RESERVED))}."
+            )
+        if not isinstance(value, str):
+            raise AlertingError(f"The label {name} has the value {value!r}, which is not a string. Put it in quotes.")
+
+
 def _customize_rule(
     rule: Mapping[str, Any], job_names: Mapping[str, str], prometheus: str, labels: Mapping[str, str]
 ) -> dict[str, Any]:
-    heartbeat = {"prometheus": prometheus} if rule.get("alert") == "Watchdog" else {}
+    heartbeat = {"prometheus": prometheus} if rule.get("alert") in _ABOUT_THIS_SERVER else {}
     extra_labels = {**labels, **heartbeat} if "alert" in rule else {}
     return {**rule, "expr": _rename_jobs(rule["expr"], job_names), "labels": {**rule["labels"], **extra_labels}}
 
@@ -118,8 +129,9 @@ def _reject_duplicate_jobs(known_names: Collection[str], job_names: Mapping[str,
             )
 
 
-def _reject_unknown(kind: str, names: Collection[str], known_names: Collection[str]) -> None:
-    unknown = sorted(set(names) - set(known_names))
+def reject_unknown(kind: str, names: Collection[str], known_names: Collection[str]) -> None:
+    """Raise AlertingError with the valid values if a name is not one of them."""
+    unknown = sorted(set(map(str, names)) - set(known_names))
     if unknown:
         raise AlertingError(
             f"Unknown {kind} {', '.join(map(repr, unknown))}. Valid values: {', '.join(sorted(known_names))}."

@@ -5,7 +5,7 @@ groups:
     rules:
       # The metric is 0 for a drill part that has never passed. A quarter has up to 92 days.
       - alert: DrillOverdue
-        expr: time() - max by (part) (custodes_drill_last_passed_timestamp_seconds) > 100 * 86400
+        expr: time() - max by (cluster, part) (custodes_drill_last_passed_timestamp_seconds) > (100 * 86400)
         labels:
           severity: warning
         annotations:
@@ -18,11 +18,11 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/drill-overdue.md
 
       - alert: DrillFindingsOpen
-        expr: max(custodes_drill_open_findings) > 0 and time() - max(custodes_drill_last_run_timestamp_seconds) > 60 * 86400
+        expr: max by (cluster) (custodes_drill_open_findings) > 0 and time() - max by (cluster) (custodes_drill_last_run_timestamp_seconds) > (60 * 86400)
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} findings of the last drill are still open after more than 60 days."
+          summary: "{{ $value }} findings of the last drill are still open."
           description: >-
             Resolve the findings, and close them in the next drill with dr_drill_closed_findings.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/drill-findings-open.md

@@ -5,7 +5,7 @@ groups:
   - name: host-detection
     rules:
       - alert: HostDetectionSilent
-        expr: time() - host_detection_last_run_timestamp_seconds > 15 * 60
+        expr: time() - host_detection_last_run_timestamp_seconds > (15 * 60)
         labels:
           severity: critical
         annotations:
@@ -43,7 +43,7 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
 
       - alert: HostDetectionFinding
-        expr: sum by (instance, rule) (host_detection_findings{severity="critical"}) > 0
+        expr: sum by (cluster, instance, rule) (host_detection_findings{severity="critical"}) > 0
         labels:
           severity: critical
         annotations:
@@ -54,7 +54,7 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
 
       - alert: HostDetectionFinding
-        expr: sum by (instance, rule) (host_detection_findings{severity="high"}) > 0
+        expr: sum by (cluster, instance, rule) (host_detection_findings{severity="high"}) > 0
         labels:
           severity: warning
         annotations:
@@ -65,7 +65,7 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
 
       - alert: HostDetectionBlindSpots
-        expr: host_detection_blind_spots > 0
+        expr: host_detection_blind_spots > (0)
         for: 15m
         labels:
           severity: warning

@@ -8,16 +8,23 @@ monitoring_rules_install: false
 
 # Components that this Prometheus monitors, in addition to Prometheus itself. On a secondary server that monitors the primary,
 # [alertmanager] is enough.
-monitoring_rules_components: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill]
+monitoring_rules_components: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
 # Name of this Prometheus server. It is added as a label to the Watchdog alert. Each Prometheus has its own heartbeat.
 monitoring_rules_name: "{{ inventory_hostname }}"
 # Your job names, if they differ from the role's: {vault: vault-prod, node: node-exporter}.
 monitoring_rules_jobs: {}
 # Additional labels for every alert: {team: security}.
 monitoring_rules_labels: {}
+# Changes by alert name: {LokiNotReady: {for: 1m, severity: warning}, HostClockSkew: {enabled: false}}.
+monitoring_rules_overrides: {}
+# URL of the directory with your copy of docs/runbooks/alerts. If empty, the alerts link to the repository of the collection.
+monitoring_rules_runbook_url: ""
+# Minimum number of targets by job, for MonitoringTargetVanished: {vault: 3, spire-agent: 0}. Jobs that this role writes need no entry.
+monitoring_rules_expected_targets: {}
 
 # Scrape targets as HOST:PORT, by job: {prometheus: [a:9090, b:9090], alertmanager: [a:9093, b:9093]}. List every
-# Prometheus server, including this one.
+# Prometheus server, including this one. To set the label `cluster`, group the targets: {vault: {prod: [v1:8200, v2:8200]}}.
+# The jobs vault and vault-health require this label.
 monitoring_rules_targets: {}
 # Additional scrape options by job: {vault: {scheme: https, tls_config: {ca_file: /etc/prometheus/ca.pem}}}.
 monitoring_rules_scrape_options: {}

@@ -6,6 +6,10 @@
 # Each alert reaches a receiver within two minutes, if targets are scraped every 10 s (timeout 5 s) and group_wait is 10 s.
 # The `for` duration covers at least three evaluations, so that neither a missed scrape nor a short restart fires an alert.
 # `up == 0` does not match a target that disappeared, and absent(up) does not match one that is down, so the rules use both.
+# If Prometheus stores no samples, every target seems to be absent. A term for missing data therefore requires a recent `up` sample.
+# A number in parentheses is the threshold that monitoring_rules_overrides can replace.
+# A restart resets a counter, which changes() counts too. Rules that fire on the second change subtract the resets.
+# Every join includes `cluster`, because two clusters may use the same instance names.
 groups:
   - name: monitoring-health
     interval: 10s
@@ -18,6 +22,20 @@ groups:
           or ignoring (component) (last_over_time(security:endpoint_expiry:timestamp_seconds[1h]) and ignoring (component) probe_success == 0)
         labels: {component: certificates}
 
+      # Expiry time of each CA certificate. No exporter reports the CA flag, so the rule uses the name of the Certificate, the file, the
+      # Secret or its key. A host name, such as www.example.ca, is not the name of a CA. The label is_ca overrules the name.
+      - record: security:ca_expiry:timestamp_seconds
+        expr: >-
+          (certmanager_certificate_expiration_timestamp_seconds{name!~"www[-_].*",
+          name=~"(?i)(.*([-_/]|root[.]?|intermediate[.]))?(ca|root|ca-?certs?)([-_][^/.]*)?([.](crt|pem|cer|der|cert|chain))*"}
+          or (x509_cert_not_after{filepath=~"(?i)(.*([-_/]|root[.]?|intermediate[.]))?(ca|root|ca-?certs?)([-_][^/.]*)?([.](crt|pem|cer|der|cert|chain))*"}
+          or x509_cert_not_after{secret_name=~"(?i)(.*([-_/]|root[.]?|intermediate[.]))?(ca|root|ca-?certs?)([-_][^/.]*)?([.](crt|pem|cer|der|cert|chain))*"}
+          or x509_cert_not_after{secret_key=~"(?i)(.*([-_/]|root[.]?|intermediate[.]))?(ca|root|ca-?certs?)([-_][^/.]*)?([.](crt|pem|cer|der|cert|chain))*"})
+          unless x509_cert_not_after{subject_CN=~"[^ ]+[.][a-z]+"} - x509_cert_not_before < 399 * 86400)
+          unless {__name__=~"certmanager_certificate_expiration_timestamp_seconds|x509_cert_not_after", is_ca="false"}
+          or {__name__=~"certmanager_certificate_expiration_timestamp_seconds|x509_cert_not_after", is_ca="true"}
+        labels: {component: certificates}
+
       # Seconds until expiry, for certificates that should have been renewed by now. If the exporter reports the planned
       # renewal time, the rule ignores a certificate until 15 minutes after that time. Endpoint probes do not report a renewal time. If an endpoint
       # has a short-lived certificate, give it the target label short_lived="true".
@@ -25,38 +43,72 @@ groups:
       # honor_labels, and in `exported_namespace` without it.
       - record: security:certificate_left:seconds
         expr: >-
-          (certmanager_certificate_expiration_timestamp_seconds{name!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} > 0) - time()
-          unless certmanager_certificate_renewal_timestamp_seconds > time() - 15 * 60
-          or (x509_cert_not_after{filepath!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?",
-          secret_name!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?",
-          secret_key!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} - time())
-          unless (x509_cert_not_after - time()) / (x509_cert_not_after - x509_cert_not_before) > 0.25
+          ((certmanager_certificate_expiration_timestamp_seconds > 0) - time() unless certmanager_certificate_renewal_timestamp_seconds > time() - 15 * 60
+          or x509_cert_not_after - time() unless (x509_cert_not_after - time()) / (x509_cert_not_after - x509_cert_not_before) > 0.25)
+          unless ignoring (component) security:ca_expiry:timestamp_seconds
           or security:endpoint_expiry:timestamp_seconds{short_lived!="true"} - time()
         labels: {component: certificates}
 
-      # Seconds until expiry, for CA certificates. The rule recognizes a CA by the name of the certificate, the file, the Secret or
-      # the key in the Secret.
+      # Seconds until expiry, for CA certificates.
       - record: security:ca_left:seconds
         expr: >-
-          (certmanager_certificate_expiration_timestamp_seconds{name=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} > 0) - time()
-          unless certmanager_certificate_renewal_timestamp_seconds > time() - 15 * 60
-          or (x509_cert_not_after{filepath=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"}
-          or x509_cert_not_after{secret_name=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"}
-          or x509_cert_not_after{secret_key=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"}) - time()
+          (security:ca_expiry:timestamp_seconds > 0) - time()
+          unless ignoring (component) certmanager_certificate_renewal_timestamp_seconds > time() - 15 * 60
         labels: {component: certificates}
 
-      # This alert always fires, and its receiver raises an alarm if it stops arriving. This tests the whole path from a rule to a receiver.
+      # Number of targets of each job. The rule remembers a job that has lost all targets, until monitoring_rules_expected_targets names
+      # the job. It forgets a job without a `cluster` label when the targets get that label.
+      - record: security:job_targets:count
+        expr: >-
+          count by (cluster, job) (up{
+          job=~"prometheus|alertmanager|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"})
+          or 0 * max by (cluster, job) (last_over_time(security:job_targets:count{
+          job=~"prometheus|alertmanager|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"}
+          [1d]))
+          unless on (job) security:job_targets:expected
+          unless on (cluster, job) count by (job) (up)
+        labels: {component: prometheus}
+
+      # Some counters appear with their first failure, so increase() misses that failure. Their alerts also fire for a counter that did
+      # not exist two minutes ago. This rule lists the exceptions: processes that were already running then, but were not scraped.
+      - record: security:target_unobserved:info
+        expr: >-
+          (up{job=~"vault|loki|spire-server|spire-agent"} offset 2m == 0
+          or process_start_time_seconds{job=~"vault|loki|spire-server|spire-agent"} unless up offset 2m)
+          unless time() - process_start_time_seconds < 180
+        labels: {component: prometheus}
+
+      # The targets that are active Vault nodes. Vault adds its own `cluster` label to some metrics. That label remains if the target
+      # has none, or with honor_labels. The second term matches these series.
+      - record: security:vault_active:info
+        expr: >-
+          up{job="vault"} == 1 and on (cluster, namespace, job, instance) vault_core_active{job="vault"} == 1
+          or up{job="vault"} == 1
+          and on (namespace, job, instance) (vault_core_active{job="vault"} == 1 unless on (cluster, namespace, job, instance) up)
+        labels: {component: vault}
+
+      # Records per second that each output should deliver: the input, without the records that filters drop. An OTLP input also
+      # counts the spans that it discards, so the rule counts its logs at the filter otlp-flatten.
+      - record: security:log_records:rate1m
+        expr: >-
+          sum by (cluster, job, instance) (rate(fluentbit_input_records_total{job="fluent-bit", name!~"opentelemetry.*"}[1m])
+          or rate(fluentbit_filter_records_total{job="fluent-bit", name="otlp-flatten"}[1m]))
+          - (sum by (cluster, job, instance) (rate(fluentbit_filter_drop_records_total{job="fluent-bit"}[1m]))
+          or 0 * sum by (cluster, job, instance) (rate(fluentbit_input_records_total{job="fluent-bit"}[1m])))
+        labels: {component: fluent_bit}
+
+      # The receiver of this alert raises an alarm if the alert stops arriving. This tests the whole path from a scrape to a receiver.
       - alert: Watchdog
-        expr: vector(1)
+        expr: vector(1) and on () time() - max(timestamp(up)) < 70
         labels: {severity: none, component: prometheus}
         annotations:
-          summary: Prometheus evaluates its rules, and Alertmanager delivers alerts.
+          summary: Prometheus stores samples and evaluates its rules, and Alertmanager delivers alerts.
           description: >-
             This alert always fires. Route it to a dead man's switch outside of this infrastructure, which raises an alarm if the alert stops arriving.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/watchdog.md
 
       - alert: PrometheusDown
-        expr: up{job="prometheus"} == 0 or absent(up{job="prometheus"})
+        expr: up{job="prometheus"} == 0 or absent(up{job="prometheus"}) and on () time() - max(timestamp(up)) < 70
         for: 20s
         labels: {severity: critical, component: prometheus}
         annotations:
@@ -68,36 +120,93 @@ groups:
             reports it.{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-down.md
 
-      # This alert covers the targets that have no dedicated alert.
+      # The first term lets a server report itself, because it can send alerts without storing them. The second term checks the other server.
+      - alert: PrometheusNotIngesting
+        expr: >-
+          absent(time() - max(timestamp(up)) < 70)
+          or sum without (type) (rate(prometheus_tsdb_head_samples_appended_total{job="prometheus"}[1m])) == 0
+        for: 20s
+        labels: {severity: critical, component: prometheus}
+        annotations:
+          summary: Prometheus {{ with $labels.instance }}{{ . }} {{ end }}stores no samples.
+          description: This server evaluates its rules without current data, so its other alerts cannot fire. Alerts that it resolves now may still be true.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-not-ingesting.md
+
+      # This alert covers the targets that have no dedicated alert, and a node_exporter that answers without the data that other alerts use.
       - alert: MonitoringTargetDown
-        expr: up{job=~"node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"} == 0
+        expr: >-
+          up{job=~"node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"} == 0
+          or node_textfile_scrape_error{job="node"} == 1
+          or node_scrape_collector_success{job="node", collector="filesystem"} == 0
+          or node_filesystem_device_error{job="node", fstype=~"ext4|xfs|btrfs|zfs",
+          mountpoint!~"/(boot|efi|home|media|root|run|snap|var/lib/(containerd|containers|docker|kubelet)/.+)(/.*)?"} == 1
         for: 30s
         labels: {severity: warning, component: prometheus}
         annotations:
-          summary: "{{ $labels.job }} on {{ $labels.instance }} cannot be scraped."
+          summary: >-
+            {{ $labels.job }} on {{ $labels.instance }} {{ with or $labels.mountpoint $labels.collector }}reports no data for {{ . }}{{ else
+            }}{{ if $value }}cannot read a metrics file{{ else }}cannot be scraped{{ end }}{{ end }}.
           description: >-
             The metrics of this target are missing, so the alerts that use them cannot fire. This affects the alerts for backups, host detection, certificates
             or Vault health, depending on the job {{ $labels.job }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-down.md
 
-      # A target that disappeared has no `up` series to compare. The alert ends one hour after the target disappeared.
+      # The rule counts targets, because a replaced pod has a new address. Without a configured number, it expects the median of the
+      # last two hours, and at least one target.
       - alert: MonitoringTargetVanished
         expr: >-
-          max_over_time(up{job=~"prometheus|alertmanager|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"}[1h])
-          unless on (job, instance) up
-        for: 30s
+          (max by (job) (security:job_targets:expected)
+          - (sum by (job) (security:job_targets:count) or 0 * max by (job) (security:job_targets:expected)) > 0
+          or (clamp_min(floor(quantile_over_time(0.5, security:job_targets:count[2h])), 1) - security:job_targets:count > 0)
+          unless on (job) security:job_targets:expected)
+          and on () time() - max(timestamp(up)) < 70
+        for: 1m
         labels: {severity: warning, component: prometheus}
         annotations:
-          summary: "{{ $labels.job }} on {{ $labels.instance }} is no longer a scrape target."
-          description: >-
-            The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts cannot fire.
-            This is expected only if the target was decommissioned.
+          summary: The job {{ $labels.job }}{{ with $labels.cluster }} in the cluster {{ . }}{{ end }} has too few scrape targets.
+          description: Service discovery or the scrape configuration lists {{ $value }} fewer than expected. No alert can fire for a missing target.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
+
+      # The third outage is the fifth change of `up`. The start time reveals restarts between two scrapes.
+      - alert: MonitoringTargetFlapping
+        expr: >-
+          changes(up{
+          job=~"prometheus|alertmanager|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"}
+          [10m]) >= 2 * (3) - 1
+          or changes(probe_success{job="loki-ready"}[10m]) >= 2 * (3) - 1
+          or changes(process_start_time_seconds{job=~"prometheus|alertmanager|vault|loki|cert-manager|spire-server|spire-agent"}[10m]) >= (3)
+          or changes(fluentbit_process_start_time_seconds{job="fluent-bit"}[10m]) >= (3)
+          or changes(process_start_time_seconds{job=~"prometheus|alertmanager|vault|loki|cert-manager|spire-server|spire-agent"}[1h]) >= 2 * (3)
+          and changes(process_start_time_seconds[10m]) > 0
+          or changes(fluentbit_process_start_time_seconds{job="fluent-bit"}[1h]) >= 2 * (3) and changes(fluentbit_process_start_time_seconds[10m]) > 0
+        keep_firing_for: 10m
+        labels: {severity: warning, component: prometheus}
+        annotations:
+          summary: "{{ $labels.job }} on {{ $labels.instance }} keeps failing or restarting."
+          description: The target failed or restarted repeatedly. Each outage may be too short for its other alerts.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-flapping.md
+
+      - alert: PrometheusDiscoveryFailing
+        expr: >-
+          sum by (cluster, job, instance) (changes(prometheus_sd_refresh_failures_total{job="prometheus"}[15m])
+          - resets(prometheus_sd_refresh_failures_total[15m])) >= (2)
+          or sum by (cluster, job, instance) (changes(prometheus_sd_kubernetes_failures_total{job="prometheus"}[5m])
+          - resets(prometheus_sd_kubernetes_failures_total[5m])) >= (2)
+          or sum by (cluster, job, instance) (changes(prometheus_sd_file_read_errors_total{job="prometheus"}[15m])
+          - resets(prometheus_sd_file_read_errors_total[15m])) >= (2)
+          or sum by (cluster, job, instance) (increase(prometheus_target_sync_failed_total{job="prometheus"}[15m])) > 0
+        for: 20s
+        keep_firing_for: 5m
+        labels: {severity: warning, component: prometheus}
+        annotations:
+          summary: Prometheus {{ $labels.instance }} cannot update its list of targets.
+          description: Service discovery fails. Prometheus keeps scraping the previous targets, and does not monitor new ones.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-discovery-failing.md
 
       - alert: MonitoringConfigRejected
         expr: >-
-          prometheus_config_last_reload_successful{job="prometheus"} == 0
-          or alertmanager_config_last_reload_successful{job="alertmanager"} == 0
+          last_over_time(prometheus_config_last_reload_successful{job="prometheus"}[2m]) == 0
+          or last_over_time(alertmanager_config_last_reload_successful{job="alertmanager"}[2m]) == 0
         for: 20s
         labels: {severity: warning, component: prometheus}
         annotations:
@@ -107,35 +216,174 @@ groups:
             fail.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-config-rejected.md
 
+      # A pause of the server, for example during a live migration, fails or skips evaluations once. The next two rules ignore that.
       - alert: PrometheusRuleEvaluationFailing
         expr: >-
-          increase(prometheus_rule_evaluation_failures_total{job="prometheus"}[5m]) > 0
-          or increase(prometheus_rule_group_iterations_missed_total{job="prometheus"}[5m]) > 0
-        for: 20s
+          changes(prometheus_rule_evaluation_failures_total{job="prometheus"}[5m]) >= (3)
+          or changes(prometheus_rule_evaluation_failures_total{job="prometheus"}[20m]) >= (3) and prometheus_rule_group_interval_seconds > 90
+        for: 10s
         labels: {severity: critical, component: prometheus}
         annotations:
-          summary: "Prometheus {{ $labels.instance }} fails to evaluate rules."
-          description: >-
-            Rules of {{ $labels.rule_group }} failed, or took too long and were skipped, {{ $value | printf "%.0f" }} times
-            in five minutes. Their alerts cannot fire.
+          summary: Prometheus {{ $labels.instance }} fails to evaluate rules.
+          description: Rules of {{ $labels.rule_group }} fail repeatedly. Their alerts cannot fire.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-rule-evaluation-failing.md
+
+      - alert: PrometheusRuleEvaluationsMissed
+        expr: changes(prometheus_rule_group_iterations_missed_total{job="prometheus"}[10m]) >= (3)
+        for: 10s
+        keep_firing_for: 5m
+        labels: {severity: warning, component: prometheus}
+        annotations:
+          summary: Prometheus {{ $labels.instance }} evaluates rules too slowly.
+          description: Prometheus keeps skipping evaluations of {{ $labels.rule_group }}. The alerts of this group arrive late.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-rule-evaluations-missed.md
+
+      - alert: PrometheusStorageFailing
+        expr: >-
+          increase(prometheus_tsdb_wal_writes_failed_total{job="prometheus"}[15m]) > 0
+          or increase(prometheus_tsdb_wal_corruptions_total{job="prometheus"}[15m]) > 0
+          or increase(prometheus_tsdb_mmap_chunk_corruptions_total{job="prometheus"}[15m]) > 0
+          or (prometheus_tsdb_wal_corruptions_total{job="prometheus"} > 0 or prometheus_tsdb_mmap_chunk_corruptions_total{job="prometheus"} > 0)
+          and time() - process_start_time_seconds < 900
+        labels: {severity: critical, component: prometheus}
+        annotations:
+          summary: Prometheus {{ $labels.instance }} cannot write its database, or found it corrupted.
+          description: A write to the write-ahead log (WAL) failed, or Prometheus discarded corrupted data at its start. Samples were lost.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-storage-failing.md
+
+      # Prometheus compacts every two hours, so a shorter window would resolve the alert between two failures.
+      - alert: PrometheusCompactionFailing
+        expr: >-
+          increase(prometheus_tsdb_compactions_failed_total{job="prometheus"}[3h]) > 0
+          or increase(prometheus_tsdb_reloads_failures_total{job="prometheus"}[3h]) > 0
+          or increase(prometheus_tsdb_head_truncations_failed_total{job="prometheus"}[3h]) > 0
+          or increase(prometheus_tsdb_wal_truncations_failed_total{job="prometheus"}[3h]) > 0
+          or increase(prometheus_tsdb_checkpoint_creations_failed_total{job="prometheus"}[3h]) > 0
+          or increase(prometheus_tsdb_checkpoint_deletions_failed_total{job="prometheus"}[3h]) > 0
+        labels: {severity: warning, component: prometheus}
+        annotations:
+          summary: Prometheus {{ $labels.instance }} cannot compact its database.
+          description: A compaction, a reload of blocks or a truncation of the write-ahead log (WAL) failed. Memory and disk usage grow until it succeeds.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-compaction-failing.md
+
+      - alert: PrometheusSamplesRejected
+        expr: >-
+          changes(prometheus_target_scrapes_sample_out_of_order_total{job="prometheus"}[5m]) >= (3)
+          or changes(prometheus_target_scrapes_sample_out_of_bounds_total{job="prometheus"}[5m]) >= (3)
+          or changes(prometheus_target_scrapes_sample_duplicate_timestamp_total{job="prometheus"}[5m]) >= (3)
+        for: 10s
+        keep_firing_for: 5m
+        labels: {severity: warning, component: prometheus}
+        annotations:
+          summary: Prometheus {{ $labels.instance }} rejects scraped samples.
+          description: Samples are out of order, too old or duplicates. Either two targets have the same labels, or a clock was set back.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-samples-rejected.md
+
+      # The URL is not in the text, because it may contain a secret. Newer versions of Prometheus report the newest sample for each queue.
+      # A queue that has never sent a sample reports no time, or 0.
+      - alert: PrometheusRemoteWriteFailing
+        expr: >-
+          changes(prometheus_remote_storage_samples_failed_total{job="prometheus"}[5m]) >= 3
+          or max by (cluster, job, instance) (prometheus_remote_storage_highest_timestamp_in_seconds{job="prometheus"})
+          - on (cluster, job, instance) group_right () (prometheus_remote_storage_queue_highest_sent_timestamp_seconds{job="prometheus"} > 0
+          or 0 * (prometheus_remote_storage_samples_pending{job="prometheus"} > 0)) > (45)
+          unless prometheus_remote_storage_queue_highest_timestamp_seconds
+          or prometheus_remote_storage_queue_highest_timestamp_seconds{job="prometheus"}
+          - prometheus_remote_storage_queue_highest_sent_timestamp_seconds > (45)
+        for: 30s
+        keep_firing_for: 5m
+        labels: {severity: warning, component: prometheus}
+        annotations:
+          summary: Prometheus {{ $labels.instance }} cannot write to the remote storage {{ $labels.remote_name }}.
+          description: The remote storage rejects samples, or receives them late. Prometheus keeps unsent samples for about two hours.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-remote-write-failing.md
+
+      # A scrape takes up to five seconds, so the threshold must be higher than that.
+      - alert: HostClockSkew
+        expr: >-
+          abs(node_time_seconds{job="node"} - timestamp(node_time_seconds{job="node"})) > (10)
+          or abs(node_timex_offset_seconds{job="node"}) > (10)
+        for: 1m
+        keep_firing_for: 5m
+        labels: {severity: warning, component: prometheus}
+        annotations:
+          summary: The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}.
+          description: >-
+            The clock differs from that of Prometheus or of its time server. Certificates, tokens, log timestamps and alerts on the age of a job depend on it.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-clock-skew.md
+
+      - alert: HostClockNotSynchronized
+        expr: node_timex_sync_status{job="node"} == 0 and node_timex_maxerror_seconds{job="node"} >= 16
+        for: 10m
+        labels: {severity: warning, component: prometheus}
+        annotations:
+          summary: The clock of {{ $labels.instance }} is not synchronized.
+          description: No time server corrects this clock, so it will drift.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-clock-not-synchronized.md
+
+      # No metric names the directories of a service, so the next two rules cover each data file system in the job `node`.
+      # One large file would distort the prediction for an hour, so the usage must still be growing.
+      - alert: FilesystemFillingUp
+        expr: >-
+          (predict_linear(node_filesystem_avail_bytes{job="node"}[1h], (4 * 3600)) < 0
+          and node_filesystem_avail_bytes < 0.5 * node_filesystem_size_bytes and node_filesystem_avail_bytes < node_filesystem_avail_bytes offset 5m
+          or predict_linear(node_filesystem_files_free{job="node"}[1h], (4 * 3600)) < 0
+          and node_filesystem_files_free < 0.5 * node_filesystem_files and node_filesystem_files_free < node_filesystem_files_free offset 5m)
+          and node_filesystem_readonly{job="node", mountpoint!~"/(boot|efi|media|run|snap|var/lib/(containerd|docker|kubelet)/.+)(/.*)?"} == 0
+          or predict_linear(kubelet_volume_stats_available_bytes{
+          persistentvolumeclaim=~".*(vault|openbao|prometheus|alertmanager|loki|opensearch|elasticsearch).*"}[1h], (4 * 3600)) < 0
+          and kubelet_volume_stats_available_bytes < 0.5 * kubelet_volume_stats_capacity_bytes
+          and kubelet_volume_stats_available_bytes < kubelet_volume_stats_available_bytes offset 5m
+        for: 10m
+        keep_firing_for: 30m
+        labels: {severity: warning, component: prometheus}
+        annotations:
+          summary: >-
+            {{ with $labels.persistentvolumeclaim }}The volume {{ . }}{{ else }}The file system {{ $labels.mountpoint }} of {{ $labels.instance }}{{ end }}
+            is filling up.
+          description: At the rate of the last hour, its space or its inodes will soon run out. Vault, Prometheus and log backends fail on a full disk.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/filesystem-filling-up.md
+
+      # LogPipelineDiskLow covers the hosts that run Fluent Bit.
+      - alert: FilesystemAlmostFull
+        expr: >-
+          label_replace((node_filesystem_avail_bytes < (0.05) * node_filesystem_size_bytes < 10e9
+          or node_filesystem_files_free < (0.05) * node_filesystem_files)
+          and node_filesystem_readonly{job="node", mountpoint!~"/(boot|efi|media|run|snap|var/lib/(containerd|docker|kubelet)/.+)(/.*)?"} == 0,
+          "host", "$1", "instance", "(.*?)(:[0-9]+)?")
+          unless on (cluster, host) label_replace(security:log_records:rate1m, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
+          or kubelet_volume_stats_available_bytes{persistentvolumeclaim=~".*(vault|openbao|prometheus|alertmanager|loki|opensearch|elasticsearch).*"}
+          < (0.05) * kubelet_volume_stats_capacity_bytes
+          or kubelet_volume_stats_inodes_free{persistentvolumeclaim=~".*(vault|openbao|prometheus|alertmanager|loki|opensearch|elasticsearch).*"}
+          < (0.05) * kubelet_volume_stats_inodes
+        for: 1m
+        keep_firing_for: 5m
+        labels: {severity: warning, component: prometheus}
+        annotations:
+          summary: >-
+            {{ with $labels.persistentvolumeclaim }}The volume {{ . }}{{ else }}The file system {{ $labels.mountpoint }} of {{ $labels.instance }}{{ end }}
+            is almost full.
+          description: Little space or few inodes are free. Vault, Prometheus and log backends fail on a full disk.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/filesystem-almost-full.md
 
       # When Alertmanager restarts, one notification fails. Prometheus repeats it after a minute.
       - alert: PrometheusNotificationsFailing
         expr: >-
-          changes(prometheus_notifications_errors_total{job="prometheus"}[3m]) >= 2
-          or prometheus_notifications_alertmanagers_discovered{job="prometheus"} < 1
+          changes(prometheus_notifications_errors_total{job="prometheus"}[3m]) - resets(prometheus_notifications_errors_total[3m]) >= (2)
+          or changes(prometheus_notifications_dropped_total{job="prometheus"}[3m]) - resets(prometheus_notifications_dropped_total[3m]) >= (2)
+          unless on (cluster, job, instance) changes(prometheus_notifications_errors_total{job="prometheus"}[3m]) > 0
+          or last_over_time(prometheus_notifications_alertmanagers_discovered{job="prometheus"}[2m]) < 1
         for: 10s
         labels: {severity: critical, component: prometheus}
         annotations:
           summary: "Prometheus {{ $labels.instance }} cannot send its alerts{{ with $labels.alertmanager }} to {{ . }}{{ end }}."
           description: >-
             {{ if $labels.alertmanager }}Notifications to {{ $labels.alertmanager }} fail repeatedly.{{ else }}It has no
-            Alertmanager to send alerts to.{{ end }} This alert was delivered by another path.
+            Alertmanager to send alerts to, or its queue is full.{{ end }} This alert was delivered by another path.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-notifications-failing.md
 
       - alert: AlertmanagerDown
-        expr: up{job="alertmanager"} == 0 or absent(up{job="alertmanager"})
+        expr: up{job="alertmanager"} == 0 or absent(up{job="alertmanager"}) and on () time() - max(timestamp(up)) < 70
         for: 20s
         labels: {severity: critical, component: alertmanager}
         annotations:
@@ -163,9 +411,24 @@ groups:
             different configurations.{{ end }} Notifications may be duplicated, and a silence may apply to only one instance.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-cluster-out-of-sync.md
 
+      # The first term finds failing requests. The second term finds a hanging receiver, whose notification fails only
+      # once per group_interval. The third term finds a hanging mail server, for which Alertmanager may wait forever: a
+      # notification began and has not ended. A resolved alert with `send_resolved: false` changes the counters in the same way,
+      # so that term does not apply shortly after an alert has ended, or while other mail is sent.
       - alert: AlertmanagerDeliveryFailing
-        expr: changes(alertmanager_notification_requests_failed_total{job="alertmanager"}[5m]) >= 3
+        expr: >-
+          changes(alertmanager_notification_requests_failed_total{job="alertmanager"}[5m]) >= 3
+          or sum without (reason) (changes(alertmanager_notifications_failed_total{job="alertmanager"}[6m])
+          - resets(alertmanager_notifications_failed_total{job="alertmanager"}[6m])) >= 2
+          or (min_over_time(delta((alertmanager_notifications_total{job="alertmanager", integration="email"}
+          - sum without (reason) (alertmanager_notifications_failed_total{job="alertmanager"})
+          - alertmanager_notification_requests_total{job="alertmanager"}
+          + alertmanager_notification_requests_failed_total{job="alertmanager"})[2m:10s])[50s:10s]) > 0
+          unless changes(alertmanager_notification_requests_total{job="alertmanager"}[3m]) >= 3
+          unless on (cluster, job, instance) resets(alertmanager_dispatcher_aggregation_groups{job="alertmanager"}[3m]) > 0
+          unless on (cluster, job, instance) resets(alertmanager_alerts{job="alertmanager", state="active"}[8m]) > 0)
         for: 10s
+        keep_firing_for: 5m
         labels: {severity: critical, component: alertmanager}
         annotations:
           summary: "Alertmanager {{ $labels.instance }} cannot deliver to {{ $labels.integration }}."
@@ -178,7 +441,7 @@ groups:
         expr: >-
           up{job="vault"} == 0
           or probe_http_status_code{job="vault-health"} == 0
-          or absent(up{job=~"vault|vault-health"})
+          or absent(up{job=~"vault|vault-health"}) and on () time() - max(timestamp(up)) < 70
         for: 20s
         labels: {severity: critical, component: vault}
         annotations:
@@ -190,10 +453,12 @@ groups:
 
       # A sealed node stops exporting the metric after prometheus_retention_time, so the rule uses the last known value. A sealed
       # node also answers scrapes only if unauthenticated_metrics_access is enabled. A node that starts sealed has no last known
-      # value, but the sys/health probe detects it.
+      # value, but the sys/health probe detects it. The second term matches series that have the `cluster` label of Vault.
       - alert: VaultSealed
         expr: >-
-          last_over_time(vault_core_unsealed{job="vault"}[1d]) == 0 and on (job, instance) up{job="vault"} == 1
+          last_over_time(vault_core_unsealed{job="vault"}[1d]) == 0 and on (cluster, namespace, job, instance) up{job="vault"} == 1
+          or (last_over_time(vault_core_unsealed{job="vault"}[1d]) == 0 unless on (cluster, namespace, job, instance) last_over_time(up{job="vault"}[1d]))
+          and on (namespace, job, instance) up{job="vault"} == 1
           or probe_http_status_code{job="vault-health"} == 503
         for: 20s
         labels: {severity: critical, component: vault}
@@ -209,8 +474,7 @@ groups:
       # each namespace has its own cluster.
       - alert: VaultNoLeader
         expr: >-
-          count by (cluster, namespace) (up{job="vault"} == 1)
-          unless on (cluster, namespace) (up{job="vault"} == 1 and on (job, instance) vault_core_active{job="vault"} == 1)
+          count by (cluster, namespace) (up{job="vault"} == 1) unless on (cluster, namespace) security:vault_active:info
           or count by (cluster, namespace) (probe_http_status_code{job="vault-health"} > 0)
           unless on (cluster, namespace) (probe_http_status_code{job="vault-health"} == 200 or probe_http_status_code{job="vault-health"} == 472)
         for: 30s
@@ -221,6 +485,33 @@ groups:
             {{ $value }} of its nodes answer, but none of them is active: quorum is lost, or no election succeeds. Vault
             serves no requests.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-leader.md
+
+      - alert: VaultMultipleLeaders
+        expr: >-
+          count by (cluster, namespace) (security:vault_active:info) > 1
+          or count by (cluster, namespace) (probe_http_status_code{job="vault-health"} == 200) > 1
+        for: 1m
+        labels: {severity: warning, component: vault}
+        annotations:
+          summary: Vault{{ with $labels.cluster }} cluster {{ . }}{{ end }} has {{ $value }} active nodes.
+          description: >-
+            Either the cluster has split, or the targets of several clusters have the same cluster label. In both cases, one active node hides the
+            failure of another.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-multiple-leaders.md
+
+      - alert: VaultAuditFailing
+        expr: >-
+          increase(vault_audit_log_request_failure{job="vault"}[2m]) > 0
+          or increase(vault_audit_log_response_failure{job="vault"}[2m]) > 0
+          or (vault_audit_log_request_failure{job="vault"} > 0 unless vault_audit_log_request_failure offset 2m
+          or vault_audit_log_response_failure{job="vault"} > 0 unless vault_audit_log_response_failure offset 2m)
+          unless on (cluster, job, instance) security:target_unobserved:info
+        keep_firing_for: 5m
+        labels: {severity: critical, component: vault}
+        annotations:
+          summary: Vault on {{ $labels.instance }} cannot write its audit log.
+          description: No audit device accepted a request or a response. Vault refuses each request that it cannot audit.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-audit-failing.md
 
       - alert: VaultNodeLost
         expr: >-
@@ -237,7 +528,7 @@ groups:
 
       # A former leader exports its last values for a day, so only the active node counts.
       - alert: VaultAutopilotUnhealthy
-        expr: vault_autopilot_healthy{job="vault"} == 0 and on (job, instance) vault_core_active{job="vault"} == 1
+        expr: vault_autopilot_healthy{job="vault"} == 0 and on (cluster, namespace, job, instance) security:vault_active:info
         for: 1m
         labels: {severity: warning, component: vault}
         annotations:
@@ -247,7 +538,7 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-autopilot-unhealthy.md
 
       - alert: VaultNoFailureTolerance
-        expr: vault_autopilot_failure_tolerance{job="vault"} == 0 and on (job, instance) vault_core_active{job="vault"} == 1
+        expr: vault_autopilot_failure_tolerance{job="vault"} < (1) and on (cluster, namespace, job, instance) security:vault_active:info
         for: 1m
         labels: {severity: warning, component: vault}
         annotations:
@@ -256,22 +547,19 @@ groups:
             Reported by the leader, {{ $labels.instance }}. If one more node fails, quorum is lost.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-failure-tolerance.md
 
-      # This alert fires if Fluent Bit is down, or if an output delivers nothing. Inputs and outputs have different names, so the
-      # rule compares them per instance. The rule subtracts the records that filters drop. On a quiet host with an unavailable
-      # backend, the only input may be Fluent Bit's own messages, which a filter drops. One record per minute is 0.017 per second,
-      # so a rate below 0.01 is a rounding error. An OTLP input also counts the spans that it discards, so the rule counts its logs at
-      # the filter otlp-flatten. An additional output may match only some records, so it counts as failing only while it retries.
+      # This alert fires if Fluent Bit is down, or if an output delivers nothing. One record per minute is 0.017 per second, so a rate
+      # below 0.01 is a rounding error. An additional output may match only some records, so it counts as failing only while it retries.
+      # A quiet host has minutes without input or retries, so the alert keeps firing until the output delivers a record.
       - alert: LogPipelineDown
         expr: >-
           up{job="fluent-bit"} == 0
-          or absent(up{job="fluent-bit"})
+          or absent(up{job="fluent-bit"}) and on () time() - max(timestamp(up)) < 70
           or rate(fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary|local"}[1m]) == 0
-          and on (cluster, job, instance) (sum by (cluster, job, instance) (rate(fluentbit_input_records_total{job="fluent-bit", name!~"opentelemetry.*"}[1m])
-          or rate(fluentbit_filter_records_total{job="fluent-bit", name="otlp-flatten"}[1m]))
-          - (sum by (cluster, job, instance) (rate(fluentbit_filter_drop_records_total{job="fluent-bit"}[1m]))
-          or 0 * sum by (cluster, job, instance) (rate(fluentbit_input_records_total{job="fluent-bit"}[1m])))) > 0.01
+          and on (cluster, job, instance) security:log_records:rate1m > 0.01
           or rate(fluentbit_output_proc_records_total{job="fluent-bit", name!~"primary|secondary|local"}[1m]) == 0
           and rate(fluentbit_output_retries_total{job="fluent-bit"}[1m]) > 0
+          or rate(fluentbit_output_proc_records_total{job="fluent-bit"}[1m]) == 0
+          and on (cluster, job, instance, name) ALERTS{alertname="LogPipelineDown", alertstate="firing"}
         for: 20s
         labels: {severity: critical, component: fluent_bit}
         annotations:
@@ -314,20 +602,30 @@ groups:
             or the backend rejected the records permanently. The dead-letter queue may hold rejected records.{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-records-dropped.md
 
-      # The rule compares the secondary output with both the primary output and the input. Comparing only the outputs would fire
-      # the alert whenever the primary output catches up on a backlog.
+      # The next two rules compare an output with the input, so they also fire if both outputs lag. Below 12 records a minute, one
+      # record in transit would distort the ratio. Retries come in bursts, so the alerts keep firing for five minutes.
+      - alert: LogPipelinePrimaryLagging
+        expr: >-
+          (rate(fluentbit_output_proc_records_total{job="fluent-bit", name="primary"}[1m]) > 0)
+          < on (cluster, job, instance) group_left () (security:log_records:rate1m > 0.2) * (0.5)
+        for: 20s
+        keep_firing_for: 5m
+        labels: {severity: warning, component: fluent_bit}
+        annotations:
+          summary: The primary log output of {{ $labels.instance }} lags behind the input.
+          description: The output delivers only {{ $value | humanize }} records a second, far fewer than Fluent Bit reads. Its queue on disk is growing.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-primary-lagging.md
+
       - alert: LogPipelineSecondaryLagging
         expr: >-
           (rate(fluentbit_output_proc_records_total{job="fluent-bit", name="secondary"}[1m]) > 0)
-          < on (cluster, job, instance) 0.5 * rate(fluentbit_output_proc_records_total{job="fluent-bit", name="primary"}[1m])
-          < on (cluster, job, instance) 0.5 * sum by (cluster, job, instance) (rate(fluentbit_input_records_total{job="fluent-bit"}[1m]))
+          < on (cluster, job, instance) group_left () (security:log_records:rate1m > 0.2) * (0.5)
         for: 20s
+        keep_firing_for: 5m
         labels: {severity: warning, component: fluent_bit}
         annotations:
-          summary: The secondary log output of {{ $labels.instance }} lags behind the primary.
-          description: >-
-            The secondary output delivers {{ $value | humanize }} records a second, which is less than half of both the primary output's rate and the input
-            rate. Its queue on disk is growing.
+          summary: The secondary log output of {{ $labels.instance }} lags behind the input.
+          description: The output delivers only {{ $value | humanize }} records a second, far fewer than Fluent Bit reads. Its queue on disk is growing.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-secondary-lagging.md
 
       # On a full disk, Fluent Bit discards new records before it counts them. The role fluent_bit adds the input `heartbeat`, whose
@@ -342,26 +640,41 @@ groups:
             Fluent Bit has not stored its own heartbeat record for a minute. If the file system of the queue is full, every new line is lost for all outputs.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-input-stalled.md
 
+      # Many logs are quiet for days. The alert therefore fires for an input that was busy in the hour before it stopped, or if all
+      # inputs of a host have stopped. It keeps firing until the input reads a record.
+      - alert: LogPipelineInputSilent
+        expr: >-
+          fluentbit_input_records_total{job="fluent-bit", name!~"heartbeat|storage_backlog.*|emitter_for_.*"} == fluentbit_input_records_total offset 1h
+          and on (cluster, job, instance, name) (changes(fluentbit_input_records_total{job="fluent-bit"}[1h] offset 1h) >= (30)
+          or ALERTS{alertname="LogPipelineInputSilent", alertstate="firing"})
+          or sum by (cluster, job, instance) (changes(fluentbit_input_records_total{job="fluent-bit", name!="heartbeat"}[1h])) == 0
+          and on (cluster, job, instance) fluentbit_input_records_total{job="fluent-bit"} offset 1h
+        labels: {severity: warning, component: fluent_bit}
+        annotations:
+          summary: Fluent Bit on {{ $labels.instance }} reads no records{{ with $labels.name }} from the input {{ . }}{{ end }}.
+          description: No record has arrived for at least an hour. Either the source has stopped logging, or Fluent Bit no longer reads it.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-input-silent.md
+
       # Each flush adds a chunk, so a quiet host reaches the limit of 16,384 chunks before the size limit.
       - alert: LogPipelineQueueFilling
         expr: >-
-          fluentbit_output_chunk_available_capacity_percent{job="fluent-bit"} < 25
-          or fluentbit_storage_fs_chunks{job="fluent-bit"} > 0.75 * 16384
+          fluentbit_output_chunk_available_capacity_percent{job="fluent-bit"} < 100 * (0.25)
+          or fluentbit_storage_fs_chunks{job="fluent-bit"} > 16384 - 16384 * (0.25)
         for: 30s
         labels: {severity: warning, component: fluent_bit}
         annotations:
           summary: "The {{ with $labels.name }}{{ . }} {{ end }}log queue of {{ $labels.instance }} is almost full."
           description: >-
-            The queue is more than 75% full. At its size limit, Fluent Bit drops the oldest records. At 16,384 waiting chunks, every output stops.
+            At its size limit, Fluent Bit drops the oldest records. At 16,384 waiting chunks, every output stops.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-queue-filling.md
 
       # No metric names the directories of Fluent Bit, so the next two rules cover each writable data file system of its host.
       # They match the two jobs on `instance` without the port.
       - alert: LogPipelineDiskLow
         expr: >-
-          label_replace((node_filesystem_avail_bytes < 0.1 * node_filesystem_size_bytes < 10e9
+          label_replace((node_filesystem_avail_bytes < (0.1) * node_filesystem_size_bytes < 10e9
           or node_filesystem_files_free < 0.05 * node_filesystem_files)
-          and node_filesystem_readonly{job="node", mountpoint!~"/(boot|efi|media|run|snap|var/lib/(containerd|docker|kubelet))(/.*)?"} == 0,
+          and node_filesystem_readonly{job="node", mountpoint!~"/(boot|efi|media|run|snap|var/lib/(containerd|docker|kubelet)/.+)(/.*)?"} == 0,
           "host", "$1", "instance", "(.*?)(:[0-9]+)?")
           and on (cluster, host) label_replace(up{job="fluent-bit"}, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
         for: 30s
@@ -369,7 +682,7 @@ groups:
         annotations:
           summary: The file system {{ $labels.mountpoint }} of {{ $labels.host }} is almost full.
           description: >-
-            Less than 10% of the space or 5% of the inodes is free. If Fluent Bit writes to this file system, it loses lines once the file system is full.
+            Little space or few inodes are free. If Fluent Bit writes to this file system, it loses lines once the file system is full.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-low.md
 
       # This is the only signal for the local file, because Fluent Bit counts a failed write as delivered. One chunk has up to 2 MB.
@@ -429,7 +742,7 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letter-limit.md
 
       - alert: LokiNotReady
-        expr: up{job="loki"} == 0 or probe_success{job="loki-ready"} == 0 or absent(up{job=~"loki|loki-ready"})
+        expr: up{job="loki"} == 0 or probe_success{job="loki-ready"} == 0 or absent(up{job=~"loki|loki-ready"}) and on () time() - max(timestamp(up)) < 70
         for: 30s
         labels: {severity: critical, component: loki}
         annotations:
@@ -438,6 +751,59 @@ groups:
             {{ with $labels.instance }}{{ . }} does not answer, or reports that it is not ready. Fluent Bit queues its
             records on disk.{{ else }}No scrape target for Loki exists.{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-not-ready.md
+
+      # On a quiet route, one failed request would exceed any ratio, so the errors must repeat. A route that ends with Loop is an
+      # internal stream, which can end with an error when a component stops.
+      - alert: LokiRequestsFailing
+        expr: >-
+          sum by (cluster, namespace, job, route) (rate(loki_request_duration_seconds_count{job="loki", route!~"ready|.*Loop", status_code=~"5..|error"}[1m]))
+          / sum by (cluster, namespace, job, route) (rate(loki_request_duration_seconds_count{job="loki"}[1m])) > (0.1)
+          and sum by (cluster, namespace, job, route) (changes(loki_request_duration_seconds_count{job="loki", status_code=~"5..|error"}[5m])) >= 3
+        for: 20s
+        keep_firing_for: 5m
+        labels: {severity: critical, component: loki}
+        annotations:
+          summary: Loki{{ with $labels.cluster }} in the cluster {{ . }}{{ end }} fails requests to {{ $labels.route }}.
+          description: >-
+            {{ $value | humanizePercentage }} of the requests fail with a server error. Fluent Bit retries failed pushes, and queues the records on disk.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-requests-failing.md
+
+      - alert: LokiDiscardingSamples
+        expr: >-
+          increase(loki_discarded_samples_total{job="loki"}[2m]) > (0)
+          or loki_discarded_samples_total{job="loki"} > (0) unless loki_discarded_samples_total offset 2m
+          unless on (cluster, job, instance) security:target_unobserved:info
+        keep_firing_for: 10m
+        labels: {severity: warning, component: loki}
+        annotations:
+          summary: Loki on {{ $labels.instance }} discards log lines ({{ $labels.reason }}).
+          description: Fluent Bit retries lines that exceed a rate limit. Lines that Loki discards for another reason are missing from Loki.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-discarding-samples.md
+
+      - alert: LokiStorageFailing
+        expr: >-
+          changes(loki_ingester_chunks_flush_failures_total{job="loki"}[10m]) - resets(loki_ingester_chunks_flush_failures_total[10m]) >= (2)
+          or increase(loki_ingester_wal_disk_full_failures_total{job="loki"}[10m]) > 0
+          or increase(loki_ingester_wal_corruptions_total{job="loki"}[10m]) > 0
+          or loki_ingester_wal_corruptions_total{job="loki"} > 0 unless loki_ingester_wal_corruptions_total offset 2m
+          unless on (cluster, job, instance) security:target_unobserved:info
+        keep_firing_for: 10m
+        labels: {severity: critical, component: loki}
+        annotations:
+          summary: Loki on {{ $labels.instance }} cannot store log lines.
+          description: Loki cannot flush chunks, or its write-ahead log (WAL) is full or corrupted. It may confirm lines that it keeps only in memory.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-storage-failing.md
+
+      - alert: LokiCanaryMissingEntries
+        expr: >-
+          increase(loki_canary_missing_entries_total[5m]) > (0)
+          or increase(loki_canary_spot_check_missing_entries_total[5m]) > (0)
+        keep_firing_for: 15m
+        labels: {severity: warning, component: loki}
+        annotations:
+          summary: Loki has lost lines that the canary {{ $labels.instance }} wrote.
+          description: loki-canary cannot find some of its own lines in Loki. Other lines are probably missing as well.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-canary-missing-entries.md
 
       - alert: CertificateNotReady
         expr: certmanager_certificate_ready_status{condition!="True"} == 1
@@ -469,13 +835,15 @@ groups:
       - alert: CertificateRenewalFailing
         expr: >-
           time() - (certmanager_certificate_renewal_timestamp_seconds > 0) > 15 * 60
-          or (x509_cert_not_after{filepath!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?",
-          secret_name!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?",
-          secret_key!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} - time())
-          / (x509_cert_not_after - x509_cert_not_before) < 0.25
+          or (x509_cert_not_after - time()) / (x509_cert_not_after - x509_cert_not_before) < (0.25)
+          unless ignoring (component) security:ca_expiry:timestamp_seconds
           or increase(spire_server_ca_manager_x509_ca_prepare{status!="OK"}[2m]) > 0
           or increase(spire_server_svid_rotate{status!="OK"}[2m]) > 0
           or increase(spire_agent_agent_svid_rotate{status!="OK"}[2m]) > 0
+          or (spire_server_ca_manager_x509_ca_prepare{status!="OK"} > 0 unless spire_server_ca_manager_x509_ca_prepare offset 2m
+          or spire_server_svid_rotate{status!="OK"} > 0 unless spire_server_svid_rotate offset 2m
+          or spire_agent_agent_svid_rotate{status!="OK"} > 0 unless spire_agent_agent_svid_rotate offset 2m)
+          unless on (cluster, job, instance) security:target_unobserved:info
         for: 30s
         labels: {severity: critical, component: certificates}
         annotations:
@@ -493,7 +861,7 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
 
       - alert: CertificateExpiring
-        expr: security:certificate_left:seconds < 14 * 86400
+        expr: security:certificate_left:seconds < (14 * 86400)
         for: 30s
         labels: {severity: warning, component: certificates}
         annotations:
@@ -506,7 +874,7 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
 
       - alert: CertificateExpiring
-        expr: security:certificate_left:seconds < 2 * 86400
+        expr: security:certificate_left:seconds < (2 * 86400)
         for: 30s
         labels: {severity: critical, component: certificates}
         annotations:
@@ -520,7 +888,7 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
 
       - alert: CertificateAuthorityExpiring
-        expr: security:ca_left:seconds < 90 * 86400
+        expr: security:ca_left:seconds < (90 * 86400)
         for: 30s
         labels: {severity: warning, component: certificates}
         annotations:
@@ -534,7 +902,7 @@ groups:
 
       # SPIRE's own CA is valid for a day, and is replaced hours before it expires.
       - alert: CertificateAuthorityExpiring
-        expr: security:ca_left:seconds < 14 * 86400 or spire_server_manager_x509_ca_rotate_expiration - time() < 3600
+        expr: security:ca_left:seconds < (14 * 86400) or spire_server_manager_x509_ca_rotate_expiration - time() < 3600
         for: 30s
         labels: {severity: critical, component: certificates}
         annotations:

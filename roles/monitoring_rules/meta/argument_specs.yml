@@ -23,8 +23,8 @@ argument_specs:
           needs only V(alertmanager).
         type: list
         elements: str
-        choices: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill]
-        default: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill]
+        choices: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
+        default: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
       monitoring_rules_name:
         description: >-
           Name of this Prometheus server. It is added as a label to the Watchdog alert. The default is the inventory
@@ -38,10 +38,29 @@ argument_specs:
         description: Additional labels for every alert.
         type: dict
         default: {}
+      monitoring_rules_overrides:
+        description: >-
+          Changes by alert name. The keys are C(enabled), C(threshold), C(for), C(keep_firing_for), C(severity), C(labels) and
+          C(annotations). If an alert has two rules, the keys C(warning) and C(critical) contain the changes for one of them.
+        type: dict
+        default: {}
+      monitoring_rules_runbook_url:
+        description: >-
+          URL of the directory with your copy of C(docs/runbooks/alerts). If the URL contains C({name}), the role replaces that
+          with the name of the page, such as C(vault-down). If empty, the alerts link to the repository of the collection.
+        type: str
+        default: ""
+      monitoring_rules_expected_targets:
+        description: >-
+          Minimum number of targets by job, for the alert C(MonitoringTargetVanished). Set V(0) for a job that you have removed.
+          Jobs that this role writes need no entry.
+        type: dict
+        default: {}
       monitoring_rules_targets:
         description: >-
           Scrape targets for each job, as C(HOST:PORT). The V(vault-health) and V(loki-ready) jobs take URLs instead.
-          List every Prometheus server, including this one.
+          List every Prometheus server, including this one. To set the label C(cluster), replace a list with a mapping from
+          cluster names to lists. The V(vault) and V(vault-health) jobs require this label.
         type: dict
         default: {}
       monitoring_rules_scrape_options:

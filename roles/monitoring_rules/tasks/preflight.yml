@@ -8,14 +8,14 @@
   failed_when: false
   when: not monitoring_rules_install | bool
 
-# The first item also runs the monitoring_rules filter, which rejects unknown components, jobs and labels.
+# The first item also runs the monitoring_rules filter, which rejects unknown components, jobs, labels and overrides.
 - name: Fail if a requirement is missing
   ansible.builtin.fail:
     msg: "{{ item.message }} Nothing was changed."
   when: not item.met
   loop:
     - name: rules
-      met: "{{ __monitoring_rules_content['monitoring-health'].groups | length > 0 }}"
+      met: "{{ __monitoring_rules_customized.groups | length > 0 }}"
       message: There are no rules.
     - name: promtool
       met: "{{ monitoring_rules_install | bool or (__monitoring_rules_promtool_version.rc | default(1)) == 0 or not __monitoring_rules_present }}"
@@ -44,7 +44,7 @@
 
 # If Prometheus does not respond or does not accept a reload, the role fails here, before it changes any file.
 - name: Check that the existing Prometheus can be reloaded
-  custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload }}"
+  custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'cluster_jobs': __monitoring_rules_cluster_jobs}) }}"
   check_mode: true
   changed_when: false
   when: not monitoring_rules_install | bool

@@ -6,22 +6,22 @@ __monitoring_rules_sources:
   vault-snapshot: "{{ __monitoring_rules_root }}/vault_snapshot/files/vault-snapshot.rules.yml"
   host-detection: "{{ __monitoring_rules_root }}/host_detection/files/host-detection.rules.yml"
   dr-drill: "{{ __monitoring_rules_root }}/dr_drill/files/dr-drill.rules.yml"
-__monitoring_rules_external_components: {vault_snapshot: vault-snapshot, host_detection: host-detection, dr_drill: dr-drill}
+  vault-canary: "{{ __monitoring_rules_root }}/vault_canary/files/vault-canary.rules.yml"
+__monitoring_rules_external_components: {vault_snapshot: vault-snapshot, host_detection: host-detection, dr_drill: dr-drill, vault_canary: vault-canary}
 # Your job names and labels apply to the rules of all roles.
 __monitoring_rules_all_rules:
-  groups: >-
-    {{ (lookup('ansible.builtin.file', __monitoring_rules_sources['monitoring-health']) | from_yaml).groups
-    + (lookup('ansible.builtin.file', __monitoring_rules_sources['vault-snapshot']) | from_yaml).groups
-    + (lookup('ansible.builtin.file', __monitoring_rules_sources['host-detection']) | from_yaml).groups
-    + (lookup('ansible.builtin.file', __monitoring_rules_sources['dr-drill']) | from_yaml).groups }}
-__monitoring_rules_selected: >-
+  groups: "{{ query('ansible.builtin.file', *__monitoring_rules_sources.values()) | map('from_yaml') | map(attribute='groups') | flatten }}"
+__monitoring_rules_customized: >-
   {{ __monitoring_rules_all_rules | custodes.security_dr.monitoring_rules(monitoring_rules_components
-  | difference(__monitoring_rules_external_components), monitoring_rules_name, monitoring_rules_jobs, monitoring_rules_labels) }}
-__monitoring_rules_content:
-  monitoring-health: {groups: "{{ [__monitoring_rules_selected.groups[0]] }}"}
-  vault-snapshot: {groups: "{{ [__monitoring_rules_selected.groups[1]] }}"}
-  host-detection: {groups: "{{ [__monitoring_rules_selected.groups[2]] }}"}
-  dr-drill: {groups: "{{ [__monitoring_rules_selected.groups[3]] }}"}
+  | difference(__monitoring_rules_external_components), monitoring_rules_name, monitoring_rules_jobs, monitoring_rules_labels,
+  overrides=monitoring_rules_overrides, runbook_url=monitoring_rules_runbook_url, expected_targets=monitoring_rules_expected_targets,
+  scrape_configs=__monitoring_rules_scrape_configs,
+  other_jobs=not monitoring_rules_install | bool or 'scrape_config_files' in monitoring_rules_config) }}
+# The scrape jobs that this role writes.
+__monitoring_rules_scrape_configs: >-
+  {{ ((monitoring_rules_config.scrape_configs | default(__monitoring_rules_own_scrape_configs)) if monitoring_rules_install | bool
+  else __monitoring_rules_own_scrape_configs if monitoring_rules_scrape_file else []) if __monitoring_rules_present else [] }}
+__monitoring_rules_own_scrape_configs: "{{ (lookup('ansible.builtin.template', 'scrape.yml.j2') | from_yaml).scrape_configs or [] }}"
 __monitoring_rules_enabled_groups: >-
   {{ (['monitoring-health'] + __monitoring_rules_external_components | dict2items | selectattr('key', 'in', monitoring_rules_components)
   | map(attribute='value') | list) if __monitoring_rules_present else [] }}
@@ -64,7 +64,7 @@ __monitoring_rules_base_config:
     alertmanagers:
       - static_configs:
           - targets: "{{ monitoring_rules_alertmanagers }}"
-  scrape_configs: "{{ (lookup('ansible.builtin.template', 'scrape.yml.j2') | from_yaml).scrape_configs }}"
+  scrape_configs: "{{ __monitoring_rules_own_scrape_configs }}"
 # The two-minute objective for alert delivery depends on these intervals.
 __monitoring_rules_scrape_interval: 10s
 __monitoring_rules_scrape_timeout: 5s
@@ -103,6 +103,10 @@ __monitoring_rules_reload:
 __monitoring_rules_jobs: >-
   {{ ['prometheus', 'alertmanager', 'vault', 'vault-health', 'fluent-bit', 'loki', 'loki-ready']
   | difference(monitoring_rules_jobs) + monitoring_rules_jobs.values() | list }}
+# Vault jobs that another tool configures. The filter checks the labels in the jobs that this role writes.
+__monitoring_rules_cluster_jobs: >-
+  {{ [monitoring_rules_jobs.vault | default('vault'), monitoring_rules_jobs['vault-health'] | default('vault-health')]
+  | difference(__monitoring_rules_scrape_configs | map(attribute='job_name')) if __monitoring_rules_present and 'vault' in monitoring_rules_components else [] }}
 
 __monitoring_rules_manifest:
   apiVersion: monitoring.coreos.com/v1
@@ -112,4 +116,4 @@ __monitoring_rules_manifest:
     namespace: "{{ monitoring_rules_kubernetes_namespace | string }}"
     labels: "{{ monitoring_rules_kubernetes_labels }}"
   spec:
-    groups: "{{ __monitoring_rules_enabled_groups | map('extract', __monitoring_rules_content) | map(attribute='groups') | flatten }}"
+    groups: "{{ __monitoring_rules_customized.groups | selectattr('name', 'in', __monitoring_rules_enabled_groups) }}"

@@ -6,12 +6,12 @@ groups:
   - name: vault-snapshot
     rules:
       - alert: VaultSnapshotStale
-        expr: time() - max by (cluster) (vault_snapshot_last_success_timestamp_seconds) > 26 * 3600
+        expr: time() - max by (cluster) (vault_snapshot_last_success_timestamp_seconds) > (26 * 3600)
         for: 10m
         labels:
           severity: critical
         annotations:
-          summary: No valid Vault snapshot for more than 26 hours.
+          summary: The last valid Vault snapshot{{ with $labels.cluster }} of the cluster {{ . }}{{ end }} is too old.
           description: >-
             The last run that stored a verified snapshot in every required destination was
             {{ $value | humanizeDuration }} ago. If the cluster is lost, all changes since then are lost.
@@ -31,7 +31,7 @@ groups:
       - alert: VaultSnapshotDestinationFailed
         expr: >-
           vault_snapshot_destination_success == 0
-          unless on (instance) vault_snapshot_last_run_result{result="failed"} == 1
+          unless on (cluster, instance) vault_snapshot_last_run_result{result="failed"} == 1
         labels:
           severity: warning
         annotations:
@@ -53,19 +53,23 @@ groups:
             operator accepts the new one.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-shrinking.md
 
+      # One cluster's snapshots must not hide that another cluster has none. A Prometheus that stores no samples must not fire the alert.
       - alert: VaultSnapshotMetricsMissing
         expr: >-
-          absent(vault_snapshot_last_success_timestamp_seconds)
-          or time() - vault_snapshot_last_run_timestamp_seconds > 26 * 3600
+          absent(vault_snapshot_last_success_timestamp_seconds) and on () time() - max(timestamp(up)) < 70
+          or count by (cluster) (up{job=~"vault|vault-health"}) and on () count(count by (cluster) (up{job=~"vault|vault-health"})) > 1
+          unless on (cluster) vault_snapshot_last_success_timestamp_seconds
+          or time() - vault_snapshot_last_run_timestamp_seconds > (26 * 3600)
         for: 1h
         labels:
           severity: critical
         annotations:
           summary: >-
             {{ with $labels.instance }}The Vault snapshot timer has not run on {{ . }}.{{ else }}Vault snapshot
-            metrics are missing.{{ end }}
+            metrics are missing{{ with $labels.cluster }} for the cluster {{ . }}{{ end }}.{{ end }}
           description: >-
-            {{ with $labels.instance }}custodes-snapshot.timer on {{ . }} has not started a run for more than 26 hours.
+            {{ with $labels.instance }}custodes-snapshot.timer on {{ . }} has not started a run for {{ $value | humanizeDuration }}.
             If that node becomes the leader, no snapshot is taken.{{ else }}No host reports a successful snapshot.
-            Either no run has ever succeeded, or node_exporter does not read the metrics file.{{ end }}
+            Either no run has ever succeeded, or node_exporter does not read the metrics file.{{ if $labels.cluster }} The node_exporter
+            targets of the Vault hosts need the same cluster label as the Vault targets.{{ end }}{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-metrics-missing.md

@@ -43,6 +43,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: 2 findings of the last drill are still open after more than 60 days.
+              summary: 2 findings of the last drill are still open.
               description: Resolve the findings, and close them in the next drill with dr_drill_closed_findings.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/drill-findings-open.md

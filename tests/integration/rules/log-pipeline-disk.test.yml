@@ -39,13 +39,13 @@ tests:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f, name: primary}
             exp_annotations:
               description: >-
-                The queue is more than 75% full. At its size limit, Fluent Bit drops the oldest records. At 16,384 waiting chunks, every output stops.
+                At its size limit, Fluent Bit drops the oldest records. At 16,384 waiting chunks, every output stops.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-queue-filling.md
               summary: The primary log queue of f is almost full.
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: quiet}
             exp_annotations:
               description: >-
-                The queue is more than 75% full. At its size limit, Fluent Bit drops the oldest records. At 16,384 waiting chunks, every output stops.
+                At its size limit, Fluent Bit drops the oldest records. At 16,384 waiting chunks, every output stops.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-queue-filling.md
               summary: The log queue of quiet is almost full.
       - {eval_time: 200s, alertname: LogPipelineQueueFilling}
@@ -97,13 +97,13 @@ tests:
           - exp_labels: {severity: warning, component: fluent_bit, job: node, instance: "f:9100", host: f, mountpoint: /}
             exp_annotations:
               description: >-
-                Less than 10% of the space or 5% of the inodes is free. If Fluent Bit writes to this file system, it loses lines once the file system is full.
+                Little space or few inodes are free. If Fluent Bit writes to this file system, it loses lines once the file system is full.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-low.md
               summary: The file system / of f is almost full.
           - exp_labels: {severity: warning, component: fluent_bit, job: node, instance: "f:9100", host: f, mountpoint: /data}
             exp_annotations:
               description: >-
-                Less than 10% of the space or 5% of the inodes is free. If Fluent Bit writes to this file system, it loses lines once the file system is full.
+                Little space or few inodes are free. If Fluent Bit writes to this file system, it loses lines once the file system is full.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-low.md
               summary: The file system /data of f is almost full.
       - {eval_time: 210s, alertname: LogPipelineDiskFull}

@@ -45,7 +45,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: No valid Vault snapshot for more than 26 hours.
+              summary: The last valid Vault snapshot is too old.
               description: >-
                 The last run that stored a verified snapshot in every required destination was
                 1d 2h 15m 0s ago. If the cluster is lost, all changes since then are lost.
@@ -65,7 +65,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: b}
             exp_annotations:
-              summary: No valid Vault snapshot for more than 26 hours.
+              summary: The last valid Vault snapshot of the cluster b is too old.
               description: >-
                 The last run that stored a verified snapshot in every required destination was
                 1d 6h 0m 0s ago. If the cluster is lost, all changes since then are lost.
@@ -134,7 +134,7 @@ tests:
 
   - name: No node exports metrics
     interval: 1m
-    input_series: []
+    input_series: [{series: 'up{job="node"}', values: 1x70}]
     alert_rule_test:
       - {eval_time: 59m, alertname: VaultSnapshotMetricsMissing}
       - eval_time: 61m
@@ -165,6 +165,27 @@ tests:
             exp_annotations:
               summary: The Vault snapshot timer has not run on vault-2.
               description: >-
-                custodes-snapshot.timer on vault-2 has not started a run for more than 26 hours. If that node becomes
+                custodes-snapshot.timer on vault-2 has not started a run for 1d 4h 0m 0s. If that node becomes
                 the leader, no snapshot is taken.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-metrics-missing.md
+
+  - name: One of two clusters has never reported a snapshot
+    interval: 1m
+    input_series:
+      - {series: 'up{job="vault", instance="a", cluster="prod"}', values: '1x70'}
+      - {series: 'up{job="vault", instance="a", cluster="dr"}', values: '1x70'}
+      - {series: 'vault_snapshot_last_success_timestamp_seconds{cluster="prod"}', values: '0x70'}
+    promql_expr_test:
+      - eval_time: 65m
+        expr: group by (cluster) (ALERTS{alertname="VaultSnapshotMetricsMissing", alertstate="firing"})
+        exp_samples:
+          - {labels: '{cluster="dr"}', value: 1}
+
+  - name: Prometheus stores no samples
+    interval: 1m
+    input_series:
+      - {series: 'up{job="node", instance="a"}', values: '1x5'}
+      - {series: 'vault_snapshot_last_success_timestamp_seconds', values: '0x5'}
+    promql_expr_test:
+      - eval_time: 2h
+        expr: group by (cluster) (count_over_time(ALERTS{alertname="VaultSnapshotMetricsMissing", alertstate="firing"}[1d]))

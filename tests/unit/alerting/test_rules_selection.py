@@ -29,8 +29,8 @@ def test_selecting_all_components_only_adds_the_heartbeat_label() -> None:
     before = copy.deepcopy(SOURCE)
     rules = select(SOURCE, ALL_COMPONENTS, {}, "primary", {})
     assert before == SOURCE
-    watchdog = index_alerts(rules)["Watchdog"]
-    assert watchdog["labels"].pop("prometheus") == "primary"
+    for name in ("Watchdog", "PrometheusNotIngesting"):
+        assert index_alerts(rules)[name]["labels"].pop("prometheus") == "primary"
     assert rules == SOURCE
 
 
@@ -77,6 +77,7 @@ def test_labels_are_added_to_alerts_but_not_to_recorded_series() -> None:
         ({"labels": {"__x": "x"}}, "is not a valid label"),
         ({"labels": {"x\n": "x"}}, "is not a valid label"),
         ({"labels": {"severity": "none"}}, "is not a valid label"),
+        ({"labels": {"cluster": "prod"}}, "would replace the cluster of each target"),
         ({"labels": {"tier": 1}}, "is not a string"),
     ],
 )

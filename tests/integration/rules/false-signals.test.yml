@@ -1,0 +1,205 @@
+# Tests for promtool: metrics that could hide a fault, or fire an alert without one. Each query lists the firing alerts.
+rule_files:
+  - ../../../roles/monitoring_rules/files/monitoring-health.rules.yml
+evaluation_interval: 10s
+tests:
+
+  - name: A Prometheus that stores no samples stops its heartbeat and reports only itself
+    interval: 10s
+    input_series:
+      - {series: 'up{job="prometheus", instance="a"}', values: '1x12 _x60 1x12'}
+      - {series: 'up{job="alertmanager", instance="a"}', values: '1x12 _x60 1x12'}
+      - {series: 'up{job="vault", instance="a"}', values: '1x12 _x60 1x12'}
+      - {series: 'up{job="fluent-bit", instance="a"}', values: '1x12 _x60 1x12'}
+      - {series: 'up{job="loki", instance="a"}', values: '1x12 _x60 1x12'}
+    promql_expr_test:
+      - eval_time: 2m
+        expr: >-
+          group by (alertname) (ALERTS{alertname=~"Watchdog|PrometheusNotIngesting|PrometheusDown|AlertmanagerDown|VaultDown|LogPipelineDown|LokiNotReady|MonitoringTargetVanished",
+          alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="Watchdog"}', value: 1}
+      - eval_time: 3m30s
+        expr: >-
+          group by (alertname) (ALERTS{alertname=~"Watchdog|PrometheusNotIngesting|PrometheusDown|AlertmanagerDown|VaultDown|LogPipelineDown|LokiNotReady|MonitoringTargetVanished",
+          alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="PrometheusNotIngesting"}', value: 1}
+      - eval_time: 14m
+        expr: >-
+          group by (alertname) (ALERTS{alertname=~"Watchdog|PrometheusNotIngesting|PrometheusDown|AlertmanagerDown|VaultDown|LogPipelineDown|LokiNotReady|MonitoringTargetVanished",
+          alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="Watchdog"}', value: 1}
+      - eval_time: 14m
+        expr: >-
+          group by (alertname) (count_over_time(ALERTS{alertname=~"Watchdog|PrometheusNotIngesting|PrometheusDown|AlertmanagerDown|VaultDown|LogPipelineDown|LokiNotReady|MonitoringTargetVanished",
+          alertstate="firing"}[1d]))
+        exp_samples:
+          - {labels: '{alertname="Watchdog"}', value: 1}
+          - {labels: '{alertname="PrometheusNotIngesting"}', value: 1}
+
+  - name: A job that is lost still fires after hours, and a rolling update with a surge never does
+    interval: 1m
+    input_series:
+      - {series: 'up{job="node", instance="a"}', values: '1x200'}
+      - {series: 'up{job="spire-server", instance="a"}', values: '1x20 stale'}
+      - {series: 'up{job="loki", instance="old-1"}', values: '1x32 stale'}
+      - {series: 'up{job="loki", instance="old-2"}', values: '1x34 stale'}
+      - {series: 'up{job="loki", instance="new-1"}', values: '_x30 1x170'}
+      - {series: 'up{job="loki", instance="new-2"}', values: '_x31 1x170'}
+    promql_expr_test:
+      - eval_time: 3h
+        expr: group by (job) (ALERTS{alertname="MonitoringTargetVanished", alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="spire-server"}', value: 1}
+      - eval_time: 3h
+        expr: group by (job) (count_over_time(ALERTS{alertname="MonitoringTargetVanished", alertstate="firing"}[1d]))
+        exp_samples:
+          - {labels: '{job="spire-server"}', value: 1}
+
+  - name: One of two targets is lost; the configured number decides if there is one
+    interval: 1m
+    input_series:
+      - {series: 'up{job="vault", instance="a"}', values: '1x100'}
+      - {series: 'up{job="vault", instance="b"}', values: '1x20 stale'}
+      - {series: 'up{job="loki", instance="a"}', values: '1x100'}
+      - {series: 'up{job="loki", instance="b"}', values: '1x20 stale'}
+      - {series: 'security:job_targets:expected{job="loki"}', values: '2x100'}
+      - {series: 'up{job="node", instance="a"}', values: '1x20 stale'}
+      - {series: 'security:job_targets:expected{job="node"}', values: '0x100'}
+      - {series: 'security:job_targets:expected{job="spire-agent"}', values: '1x100'}
+    promql_expr_test:
+      - eval_time: 23m
+        expr: group by (job) (ALERTS{alertname="MonitoringTargetVanished", alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="vault"}', value: 1}
+          - {labels: '{job="loki"}', value: 1}
+          - {labels: '{job="spire-agent"}', value: 1}
+      - eval_time: 90m
+        expr: group by (job) (ALERTS{alertname="MonitoringTargetVanished", alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="loki"}', value: 1}
+          - {labels: '{job="spire-agent"}', value: 1}
+
+  - name: Adding the cluster label to a job does not lose the job
+    interval: 10s
+    input_series:
+      - {series: 'up{job="vault", instance="a"}', values: '1x20 stale'}
+      - {series: 'up{job="vault", instance="a", cluster="prod"}', values: '_x20 1x40'}
+    promql_expr_test:
+      - eval_time: 9m
+        expr: group by (job) (count_over_time(ALERTS{alertname="MonitoringTargetVanished", alertstate="firing"}[1d]))
+
+  - name: A crash loop between two scrapes
+    interval: 10s
+    input_series:
+      - {series: 'up{job="vault", instance="a"}', values: '1x30'}
+      - {series: 'process_start_time_seconds{job="vault", instance="a"}', values: '1x5 60+10x20'}
+    promql_expr_test:
+      - eval_time: 90s
+        expr: group by (job) (ALERTS{alertname="MonitoringTargetFlapping", alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="vault"}', value: 1}
+
+  - name: The first failure of SPIRE fires; an old failure does not, after a missed scrape or on a newly scraped target
+    interval: 10s
+    input_series:
+      - {series: 'up{job="spire-server", instance="first"}', values: '1x60'}
+      - {series: 'process_start_time_seconds{job="spire-server", instance="first"}', values: '-9000x60'}
+      - {series: 'spire_server_svid_rotate{job="spire-server", instance="first", status="Internal"}', values: '_x30 1x30'}
+      - {series: 'up{job="spire-server", instance="restarted"}', values: '1x10 0x18 1x30'}
+      - {series: 'process_start_time_seconds{job="spire-server", instance="restarted"}', values: '-9000x10 stale _x18 295x30'}
+      - {series: 'spire_server_svid_rotate{job="spire-server", instance="restarted", status="Internal"}', values: '_x30 1x30'}
+      - {series: 'up{job="spire-server", instance="missed"}', values: '1x20 0x5 1x40'}
+      - {series: 'process_start_time_seconds{job="spire-server", instance="missed"}', values: '-9000x20 stale _x5 -9000x40'}
+      - {series: 'spire_server_svid_rotate{job="spire-server", instance="missed", status="Internal"}', values: '4x20 stale _x5 4x40'}
+      - {series: 'up{job="spire-server", instance="new"}', values: '_x30 1x30'}
+      - {series: 'process_start_time_seconds{job="spire-server", instance="new"}', values: '_x30 -9000x30'}
+      - {series: 'spire_server_svid_rotate{job="spire-server", instance="new", status="Internal"}', values: '_x30 4x30'}
+    promql_expr_test:
+      - eval_time: 9m
+        expr: group by (instance) (count_over_time(ALERTS{alertname="CertificateRenewalFailing", alertstate="firing"}[1d]))
+        exp_samples:
+          - {labels: '{instance="first"}', value: 1}
+          - {labels: '{instance="restarted"}', value: 1}
+
+  - name: A host name is not the name of a CA
+    interval: 10s
+    input_series:
+      - {series: 'x509_cert_not_after{filepath="/tls/www.example.ca.crt"}', values: '5000000x9'}
+      - {series: 'x509_cert_not_after{filepath="/tls/ca.example.com.crt"}', values: '5000000x9'}
+      - {series: 'x509_cert_not_after{filepath="/etc/ca-trust/shop.pem"}', values: '5000000x9'}
+      - {series: 'x509_cert_not_after{filepath="/tls/root.ca.crt"}', values: '5000000x9'}
+      - {series: 'x509_cert_not_after{filepath="/tls/example.com-ca.pem"}', values: '5000000x9'}
+      - {series: 'x509_cert_not_after{filepath="/tls/rootCA.pem"}', values: '5000000x9'}
+      - {series: 'x509_cert_not_after{filepath="/tls/shop-example-ca.crt", subject_CN="shop.example.ca"}', values: '5000000x9'}
+      - {series: 'x509_cert_not_before{filepath="/tls/shop-example-ca.crt", subject_CN="shop.example.ca"}', values: '0x9'}
+      - {series: 'x509_cert_not_after{filepath="/tls/root-page.crt", is_ca="false"}', values: '5000000x9'}
+      - {series: 'x509_cert_not_after{filepath="/tls/issuer.crt", is_ca="true"}', values: '5000000x9'}
+    promql_expr_test:
+      - eval_time: 1m
+        expr: group by (filepath) (ALERTS{alertname="CertificateAuthorityExpiring", alertstate="firing"})
+        exp_samples:
+          - {labels: '{filepath="/tls/root.ca.crt"}', value: 1}
+          - {labels: '{filepath="/tls/example.com-ca.pem"}', value: 1}
+          - {labels: '{filepath="/tls/rootCA.pem"}', value: 1}
+          - {labels: '{filepath="/tls/issuer.crt"}', value: 1}
+
+  - name: Vault reports its own cluster name, and the target has none
+    interval: 10s
+    input_series:
+      - {series: 'up{job="vault", instance="a"}', values: '1x20'}
+      - {series: 'up{job="vault", instance="b"}', values: '1x20'}
+      - {series: 'vault_core_active{job="vault", instance="a", cluster="vault-cluster-1"}', values: '1x20'}
+      - {series: 'vault_core_unsealed{job="vault", instance="b", cluster="vault-cluster-1"}', values: '0x20'}
+    promql_expr_test:
+      - eval_time: 3m
+        expr: group by (alertname) (count_over_time(ALERTS{alertname=~"VaultSealed|VaultNoLeader|VaultMultipleLeaders", alertstate="firing"}[1d]))
+        exp_samples:
+          - {labels: '{alertname="VaultSealed"}', value: 1}
+
+  - name: A quiet host resolves its alert with the first delivered record
+    interval: 10s
+    input_series:
+      - {series: 'up{job="fluent-bit", instance="a"}', values: '1x90'}
+      - {series: 'fluentbit_input_records_total{job="fluent-bit", instance="a", name="tail.0"}', values: '0x10 1x80'}
+      - {series: 'fluentbit_output_proc_records_total{job="fluent-bit", instance="a", name="primary"}', values: '0x60 1x30'}
+      - {series: 'fluentbit_output_proc_records_total{job="fluent-bit", instance="a", name="secondary"}', values: '0x10 1x80'}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: group by (name) (ALERTS{alertname="LogPipelineDown", alertstate="firing"})
+        exp_samples:
+          - {labels: '{name="primary"}', value: 1}
+      - eval_time: 620s
+        expr: group by (name) (ALERTS{alertname="LogPipelineDown", alertstate="firing"})
+
+  - name: Both outputs lag, and the alerts resolve after the recovery
+    interval: 10s
+    input_series:
+      - {series: 'fluentbit_input_records_total{job="fluent-bit", instance="a", name="tail.0"}', values: '0+100x90'}
+      - {series: 'fluentbit_output_proc_records_total{job="fluent-bit", instance="a", name="primary"}', values: '0+10x30 400+100x60'}
+      - {series: 'fluentbit_output_proc_records_total{job="fluent-bit", instance="a", name="secondary"}', values: '0+10x30 400+100x60'}
+    promql_expr_test:
+      - eval_time: 2m
+        expr: group by (name) (ALERTS{alertname=~"LogPipelinePrimaryLagging|LogPipelineSecondaryLagging", alertstate="firing"})
+        exp_samples:
+          - {labels: '{name="primary"}', value: 1}
+          - {labels: '{name="secondary"}', value: 1}
+      - eval_time: 11m
+        expr: group by (name) (ALERTS{alertname=~"LogPipelinePrimaryLagging|LogPipelineSecondaryLagging", alertstate="firing"})
+
+  - name: All inputs of a quiet host are silent for an hour
+    interval: 1m
+    input_series:
+      - {series: 'fluentbit_input_records_total{job="fluent-bit", instance="a", name="heartbeat"}', values: '0+12x70'}
+      - {series: 'fluentbit_input_records_total{job="fluent-bit", instance="a", name="tail.0"}', values: '5x70'}
+      - {series: 'fluentbit_input_records_total{job="fluent-bit", instance="b", name="tail.0"}', values: '5x70'}
+      - {series: 'fluentbit_input_records_total{job="fluent-bit", instance="b", name="systemd.1"}', values: '5x30 6x40'}
+    promql_expr_test:
+      - eval_time: 59m
+        expr: group by (instance) (ALERTS{alertname="LogPipelineInputSilent", alertstate="firing"})
+      - eval_time: 61m
+        expr: group by (instance) (ALERTS{alertname="LogPipelineInputSilent", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="a"}', value: 1}

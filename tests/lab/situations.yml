@@ -1,0 +1,556 @@
+---
+# One situation for each alert. lab/situations.py describes the format. promtool tests every situation, the benchmark `alerts`
+# replays them on real servers, and docs/reference/alerts.md lists them.
+healthy:
+  vault: {vault_core_active: 1}
+  vault-health: {probe_http_status_code: 200}
+  node: {host_detection_last_run_timestamp_seconds: now-60}
+  fluent-bit:
+    'fluentbit_input_records_total{name="tail.0"}': "+10"
+    'fluentbit_output_proc_records_total{name="primary"}': "+10"
+    'fluentbit_output_proc_records_total{name="secondary"}': "+10"
+situations:
+  - alert: PrometheusDown
+    fault: The other Prometheus stops
+    near_miss: Two scrapes fail
+    budget: 60
+    job: prometheus
+    series:
+      up: [1, 0, "0 0 1"]
+
+  - alert: PrometheusNotIngesting
+    fault: Prometheus stores no samples
+    near_miss: Ingestion pauses for 30 s
+    job: prometheus
+    series:
+      'prometheus_tsdb_head_samples_appended_total{type="float"}': ["+100", "+0", "+0 +0 +0 +100"]
+
+  - alert: PrometheusStorageFailing
+    fault: Writes to the WAL fail
+    near_miss: No write fails
+    job: prometheus
+    series:
+      prometheus_tsdb_wal_writes_failed_total: ["+0", "+1", "+0"]
+
+  - alert: PrometheusCompactionFailing
+    fault: One compaction fails
+    near_miss: No compaction fails
+    job: prometheus
+    series:
+      prometheus_tsdb_compactions_failed_total: [0, 1, 0]
+
+  - alert: PrometheusSamplesRejected
+    fault: Each scrape has samples that are out of order
+    near_miss: One scrape has such samples
+    threshold: scrapes with rejected samples in 5 minutes
+    job: prometheus
+    series:
+      prometheus_target_scrapes_sample_out_of_order_total: ["+0", "+1", "+1 +0"]
+
+  - alert: PrometheusRemoteWriteFailing
+    fault: The remote storage stops accepting samples
+    near_miss: The remote storage is 20 s behind
+    threshold: seconds behind
+    job: prometheus
+    series:
+      prometheus_remote_storage_highest_timestamp_in_seconds: "now+0"
+      'prometheus_remote_storage_queue_highest_sent_timestamp_seconds{remote_name="a"}': ["now-5", "fault-5", "now-20"]
+
+  - alert: PrometheusDiscoveryFailing
+    fault: Service discovery keeps failing
+    near_miss: One refresh fails
+    threshold: failed refreshes
+    job: prometheus
+    series:
+      'prometheus_sd_refresh_failures_total{mechanism="dns"}': ["+0", "+0.1 +0 +0 ...", "+0.1 +0"]
+
+  - alert: PrometheusRuleEvaluationFailing
+    fault: A rule fails in every evaluation
+    near_miss: One evaluation fails
+    threshold: failed evaluations in 5 minutes
+    job: prometheus
+    series:
+      'prometheus_rule_evaluation_failures_total{rule_group="g"}': ["+0", "+1", "+1 +0"]
+
+  - alert: PrometheusRuleEvaluationsMissed
+    fault: A rule group takes twice its interval
+    near_miss: Prometheus pauses for 25 s
+    threshold: delays in 10 minutes
+    job: prometheus
+    series:
+      'prometheus_rule_group_iterations_missed_total{rule_group="g"}': ["+0", "+0.1 +0 ...", "+0.2 +0"]
+
+  - alert: PrometheusNotificationsFailing
+    fault: An Alertmanager refuses the alerts of each minute
+    near_miss: One notification fails
+    threshold: failures in 3 minutes
+    job: prometheus
+    series:
+      'prometheus_notifications_errors_total{alertmanager="a"}': ["+0", "+0.1 +0 +0 +0 +0 +0 ...", "+0.1 +0"]
+
+  - alert: MonitoringConfigRejected
+    fault: Prometheus rejects a reload
+    near_miss: The next reload succeeds within 20 s
+    job: prometheus
+    series:
+      prometheus_config_last_reload_successful: [1, 0, "0 0 1"]
+
+  - alert: MonitoringTargetDown
+    fault: An exporter stops
+    near_miss: Three scrapes fail
+    job: node
+    series:
+      up: [1, 0, "0 0 0 1"]
+
+  - alert: MonitoringTargetVanished
+    fault: Service discovery loses the last target of a job
+    near_miss: A pod is replaced by one with a new address
+    job: loki
+    series:
+      up: [1, null, null]
+      'up{instance="host-2"}': [null, null, "~ ~ 1"]
+
+  - alert: MonitoringTargetFlapping
+    fault: A service is down for 20 s in every 40 s
+    near_miss: A service restarts twice
+    threshold: outages or restarts in 10 minutes
+    job: loki
+    series:
+      up: [1, "0 0 1 1 ...", "0 1 1 0 1"]
+
+  - alert: HostClockSkew
+    fault: A clock jumps by one minute
+    near_miss: A clock is off by 3 s
+    threshold: seconds
+    job: node
+    series:
+      node_time_seconds: ["now+0", "now+60", "now+3"]
+
+  - alert: HostClockNotSynchronized
+    fault: No time server answers
+    near_miss: The time server is unreachable for 30 s
+    budget: 660
+    job: node
+    series:
+      node_timex_sync_status: [1, 0, "0 0 0 1"]
+      node_timex_maxerror_seconds: 16
+
+  - alert: FilesystemFillingUp
+    fault: A disk will be full in one hour
+    near_miss: One large file is written
+    threshold: time until the disk is full
+    budget: 900
+    job: node
+    series:
+      'node_filesystem_avail_bytes{mountpoint="/"}': [4000000000, "+-1000000", "+-200000000 +0"]
+      'node_filesystem_size_bytes{mountpoint="/"}': 10000000000
+      'node_filesystem_readonly{mountpoint="/"}': 0
+
+  - alert: FilesystemAlmostFull
+    fault: 3% of a disk is free
+    near_miss: 8% is free
+    threshold: free share
+    job: node
+    series:
+      'node_filesystem_avail_bytes{mountpoint="/"}': [4000000000, 300000000, 800000000]
+      'node_filesystem_size_bytes{mountpoint="/"}': 10000000000
+      'node_filesystem_readonly{mountpoint="/"}': 0
+
+  - alert: AlertmanagerDown
+    fault: Alertmanager stops
+    near_miss: Two scrapes fail
+    budget: 60
+    job: alertmanager
+    series:
+      up: [1, 0, "0 0 1"]
+
+  - alert: AlertmanagerClusterOutOfSync
+    fault: Two Alertmanagers do not see each other
+    near_miss: They rejoin within 30 s
+    job: alertmanager
+    series:
+      alertmanager_cluster_members: [2, 1, "1 1 1 2"]
+      'alertmanager_cluster_members{instance="host-2"}': 2
+
+  - alert: AlertmanagerDeliveryFailing
+    fault: A receiver refuses every request
+    near_miss: One request fails
+    job: alertmanager
+    series:
+      'alertmanager_notification_requests_failed_total{integration="webhook"}': ["+0", "+1", "+0.1 +0"]
+
+  - alert: VaultDown
+    fault: A node stops
+    near_miss: Two scrapes fail
+    budget: 60
+    job: vault
+    series:
+      up: [1, 0, "0 0 1"]
+
+  - alert: VaultSealed
+    fault: A node is sealed
+    near_miss: A node unseals within 20 s
+    budget: 60
+    job: vault
+    series:
+      vault_core_unsealed: [1, 0, "0 0 1"]
+
+  - alert: VaultNoLeader
+    fault: Quorum is lost
+    near_miss: An election takes 30 s
+    job: vault
+    series:
+      vault_core_active: [1, 0, "0 0 0 1"]
+
+  - alert: VaultMultipleLeaders
+    fault: Two nodes with the same cluster label are active
+    near_miss: A failover overlaps for 30 s
+    job: vault
+    series:
+      'vault_core_active{instance="host-2"}': [0, 1, "1 1 1 0"]
+
+  - alert: VaultNodeLost
+    fault: A node has lost its data
+    near_miss: A node is a standby
+    job: vault-health
+    series:
+      'probe_http_status_code{instance="host-2"}': [429, 501, 429]
+
+  - alert: VaultAutopilotUnhealthy
+    fault: A follower stays down
+    near_miss: A follower restarts within 30 s
+    job: vault
+    series:
+      vault_autopilot_healthy: [1, 0, "0 0 0 1"]
+
+  - alert: VaultNoFailureTolerance
+    fault: One of three voters is lost
+    near_miss: One of five voters is lost
+    threshold: voters that the cluster must be able to lose
+    job: vault
+    series:
+      vault_autopilot_failure_tolerance: [2, 0, 1]
+
+  - alert: VaultAuditFailing
+    fault: No audit device accepts requests
+    near_miss: The counter appears with the value 0
+    job: vault
+    series:
+      vault_audit_log_request_failure: [null, "+1", 0]
+
+  - alert: LogPipelineDown
+    fault: A backend fails while a host logs one line in 3 minutes
+    near_miss: The backend accepts these lines
+    job: fluent-bit
+    series:
+      'fluentbit_input_records_total{name="tail.0"}': ["+0", "+0.1 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 ...", "+0.1 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 ..."]
+      'fluentbit_output_proc_records_total{name="primary"}': ["+0", "+0", "+0.1 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 ..."]
+      'fluentbit_output_proc_records_total{name="secondary"}': ["+0", "+0.1 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 ...", "+0.1 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 ..."]
+
+  - alert: LogPipelinePrimaryLagging
+    fault: The primary backend takes 10% of the lines
+    near_miss: It takes 60%
+    threshold: delivered share
+    job: fluent-bit
+    series:
+      'fluentbit_output_proc_records_total{name="primary"}': ["+10", "+1", "+6"]
+
+  - alert: LogPipelineSecondaryLagging
+    fault: The secondary backend takes 10% of the lines
+    near_miss: It takes 60%
+    threshold: delivered share
+    job: fluent-bit
+    series:
+      'fluentbit_output_proc_records_total{name="secondary"}': ["+10", "+1", "+6"]
+
+  - alert: LogPipelineOutputMissing
+    fault: The secondary output is removed
+    near_miss: Fluent Bit reloads within 30 s
+    job: fluent-bit
+    series:
+      'fluentbit_output_proc_records_total{name="secondary"}': ["+10", null, "~ ~ ~ +10"]
+
+  - alert: LogPipelineRecordsDropped
+    fault: A full queue drops records
+    near_miss: No record is dropped
+    job: fluent-bit
+    series:
+      'fluentbit_output_dropped_records_total{name="primary"}': ["+0", "+1", "+0"]
+
+  - alert: LogPipelineInputStalled
+    fault: Fluent Bit cannot store records
+    near_miss: It stalls for 30 s
+    job: fluent-bit
+    series:
+      'fluentbit_input_records_total{name="heartbeat"}': ["+0.2", "+0", "+0 +0 +0 +0.2"]
+
+  - alert: LogPipelineInputSilent
+    fault: A busy input stops
+    near_miss: A quiet input gets one burst of lines
+    threshold: scrapes with new records in the hour before the silence
+    budget: 3720
+    job: fluent-bit
+    series:
+      'fluentbit_input_records_total{name="tail.1"}': ["+0.1", "+0", "+0.1"]
+      'fluentbit_input_records_total{name="tail.2"}': ["+0", "+0", "+5 +0"]
+
+  - alert: LogPipelineQueueFilling
+    fault: A queue is 80% full
+    near_miss: It is 70% full
+    threshold: free share
+    job: fluent-bit
+    series:
+      'fluentbit_output_chunk_available_capacity_percent{name="primary"}': [100, 20, 30]
+
+  - alert: LogPipelineDiskLow
+    fault: 8% of the disk of a log host is free
+    near_miss: 12% is free
+    threshold: free share
+    job: fluent-bit
+    series:
+      'node_filesystem_avail_bytes{job="node",mountpoint="/"}': [4000000000, 800000000, 1200000000]
+      'node_filesystem_size_bytes{job="node",mountpoint="/"}': 10000000000
+      'node_filesystem_readonly{job="node",mountpoint="/"}': 0
+
+  - alert: LogPipelineDiskFull
+    fault: The disk of a log host is full
+    near_miss: 100 MB are free
+    job: fluent-bit
+    series:
+      'node_filesystem_avail_bytes{job="node",mountpoint="/"}': [4000000000, 0, 100000000]
+      'node_filesystem_size_bytes{job="node",mountpoint="/"}': 10000000000
+      'node_filesystem_readonly{job="node",mountpoint="/"}': 0
+
+  - alert: LogPipelineRetrying
+    fault: A backend keeps refusing some records
+    near_miss: It refuses one request
+    budget: 1920
+    job: fluent-bit
+    series:
+      'fluentbit_output_retries_total{name="primary"}': ["+0", "+1", "+1 +0"]
+
+  - alert: LogPipelineUploadFailing
+    fault: Uploads to S3 fail
+    near_miss: No upload fails
+    job: fluent-bit
+    series:
+      'fluentbit_output_errors_total{name="s3"}': ["+0", "+1", "+0"]
+
+  - alert: LogPipelineDeadLetters
+    fault: The dead-letter queue has records
+    near_miss: The queue is empty
+    job: node
+    series:
+      'log_dead_letters_bytes{name="primary"}': [0, 4096, 0]
+
+  - alert: LogPipelineDeadLetterLimit
+    fault: The timer has not run for 10 minutes
+    near_miss: It ran 2 minutes ago
+    job: node
+    series:
+      log_dead_letters_last_run_timestamp_seconds: ["now-30", "now-601", "now-120"]
+
+  - alert: LokiNotReady
+    fault: Loki stops
+    near_miss: Three scrapes fail
+    job: loki
+    series:
+      up: [1, 0, "0 0 0 1"]
+
+  - alert: LokiRequestsFailing
+    fault: A third of the pushes fail
+    near_miss: 2% fail
+    threshold: failed share
+    job: loki
+    series:
+      'loki_request_duration_seconds_count{route="loki_api_v1_push",status_code="204"}': "+2"
+      'loki_request_duration_seconds_count{route="loki_api_v1_push",status_code="500"}': [null, "+1", "+0.04"]
+
+  - alert: LokiDiscardingSamples
+    fault: Loki discards lines every 3 minutes
+    near_miss: Loki discards no line
+    threshold: discarded lines in 2 minutes
+    job: loki
+    series:
+      'loki_discarded_samples_total{reason="line_too_long"}': [null, "+0.1 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 ...", null]
+
+  - alert: LokiStorageFailing
+    fault: The object store refuses chunks
+    near_miss: One flush fails
+    threshold: scrapes with failed flushes in 10 minutes
+    job: loki
+    series:
+      loki_ingester_chunks_flush_failures_total: ["+0", "+1", "+1 +0"]
+
+  - alert: LokiCanaryMissingEntries
+    fault: loki-canary misses a line every 3 minutes
+    near_miss: It finds every line
+    threshold: missing lines in 5 minutes
+    job: loki-canary
+    series:
+      loki_canary_missing_entries_total: ["+0", "+0.1 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 ...", "+0"]
+
+  - alert: CertificateNotReady
+    fault: cert-manager cannot issue a certificate
+    near_miss: The issuance takes 30 s
+    job: cert-manager
+    series:
+      'certmanager_certificate_ready_status{name="shop",condition="False"}': [0, 1, "1 1 1 0"]
+
+  - alert: CertificateRenewalFailing
+    fault: A fifth of the lifetime of a certificate file is left
+    near_miss: A third is left
+    threshold: remaining share of the lifetime of a file or Secret
+    job: x509-certificate-exporter
+    series:
+      'x509_cert_not_after{filepath="/etc/tls/shop.pem"}': ["fault+8000000", "fault+2000000", "fault+4000000"]
+      'x509_cert_not_before{filepath="/etc/tls/shop.pem"}': "fault-8000000"
+
+  - alert: CertificateExpiring
+    fault: www.example.ca.crt expires in 13 days
+    near_miss: It expires in 15 days
+    threshold: remaining time
+    job: x509-certificate-exporter
+    series:
+      'x509_cert_not_after{filepath="/etc/tls/www.example.ca.crt"}': ["fault+2000000", "fault+1123200", "fault+1296000"]
+      'x509_cert_not_before{filepath="/etc/tls/www.example.ca.crt"}': "fault-5000000"
+
+  - alert: CertificateAuthorityExpiring
+    fault: ca.crt expires in 89 days
+    near_miss: www.example.ca.crt expires in 89 days
+    threshold: remaining time
+    job: x509-certificate-exporter
+    series:
+      'x509_cert_not_after{filepath="/etc/tls/ca.crt"}': ["fault+9000000", "fault+7689600", "fault+9000000"]
+      'x509_cert_not_after{filepath="/etc/tls/www.example.ca.crt"}': ["fault+9000000", "fault+9000000", "fault+7689600"]
+
+  - alert: VaultSnapshotStale
+    fault: The last snapshot is 26 hours old
+    near_miss: It is 25 hours old
+    threshold: age
+    budget: 660
+    job: node
+    series:
+      vault_snapshot_last_success_timestamp_seconds: ["now-60", "now-93601", "now-90000"]
+
+  - alert: VaultSnapshotFailed
+    fault: A backup fails
+    near_miss: A standby skips the backup
+    job: node
+    series:
+      'vault_snapshot_last_run_result{result="failed"}': [0, 1, 0]
+      'vault_snapshot_last_run_result{result="skipped"}': [0, 0, 1]
+
+  - alert: VaultSnapshotDestinationFailed
+    fault: An optional destination fails
+    near_miss: The whole backup fails
+    job: node
+    series:
+      'vault_snapshot_destination_success{destination="s3"}': [1, 0, 0]
+      'vault_snapshot_last_run_result{result="failed"}': [0, 0, 1]
+
+  - alert: VaultSnapshotShrinking
+    fault: A snapshot is flagged
+    near_miss: No snapshot is flagged
+    job: node
+    series:
+      'vault_snapshot_last_run_result{result="flagged"}': [0, 1, 0]
+
+  - alert: VaultSnapshotMetricsMissing
+    fault: The timer has not run for 26 hours
+    near_miss: It ran 25 hours ago
+    threshold: age
+    budget: 3660
+    job: node
+    series:
+      vault_snapshot_last_success_timestamp_seconds: "now-60"
+      vault_snapshot_last_run_timestamp_seconds: ["now-60", "now-93601", "now-90000"]
+
+  - alert: HostDetectionSilent
+    fault: The last scan is 15 minutes old
+    near_miss: It is 11 minutes old
+    threshold: age
+    job: node
+    series:
+      host_detection_last_run_timestamp_seconds: ["now-60", "now-901", "now-660"]
+
+  - alert: HostDetectionMissing
+    fault: The metrics file is removed
+    near_miss: It is missing for 30 s
+    budget: 960
+    job: node
+    series:
+      host_detection_last_run_timestamp_seconds: ["now-60", null, "~ ~ ~ now-60"]
+
+  - alert: HostDetectionFailed
+    fault: Scans keep failing
+    near_miss: The next scan succeeds
+    budget: 660
+    job: node
+    series:
+      host_detection_last_run_success: [1, 0, "0 0 0 1"]
+
+  - alert: HostDetectionFinding
+    fault: A scan has a critical finding
+    near_miss: The finding has medium severity
+    job: node
+    series:
+      'host_detection_findings{rule="r",severity="critical"}': [0, 1, 0]
+      'host_detection_findings{rule="r",severity="medium"}': [0, 0, 1]
+
+  - alert: HostDetectionBlindSpots
+    fault: Scans cannot read a location
+    near_miss: The next scan can read it
+    threshold: locations
+    budget: 960
+    job: node
+    series:
+      host_detection_blind_spots: [0, 1, "1 1 1 0"]
+
+  - alert: HostDetectionUndelivered
+    fault: A webhook rejects a finding
+    near_miss: A finding waits for 30 s
+    job: node
+    series:
+      host_detection_delivery_rejected: [0, 1, 0]
+      host_detection_delivery_waiting: [0, 0, "1 1 1 0"]
+
+  - alert: HostDetectionRebaselined
+    fault: The baseline is replaced
+    near_miss: The baseline is unchanged
+    job: node
+    series:
+      host_detection_baseline_timestamp_seconds: ["fault-9000", "fault+0", "fault-9000"]
+
+  - alert: DrillOverdue
+    fault: A part last passed 100 days ago
+    near_miss: It passed 92 days ago
+    threshold: age
+    job: node
+    series:
+      'custodes_drill_last_passed_timestamp_seconds{part="vault"}': ["now-60", "now-8640001", "now-7948800"]
+
+  - alert: DrillFindingsOpen
+    fault: Findings are open after 60 days
+    near_miss: They are open after 59 days
+    threshold: age
+    job: node
+    series:
+      custodes_drill_open_findings: 2
+      custodes_drill_last_run_timestamp_seconds: ["now-60", "now-5184001", "now-5097600"]
+
+  - alert: VaultRequestsFailing
+    fault: Every other run of the canary fails
+    near_miss: Every run succeeds
+    job: node
+    series:
+      'vault_canary_step_failed{vault="prod",step="login"}': [0, "1 1 1 1 1 1 0 0 0 0 0 0 ...", 0]
+
+  - alert: VaultCanarySilent
+    fault: The canary stops running
+    near_miss: One run is skipped
+    threshold: seconds since the last run
+    budget: 360
+    job: node
+    series:
+      'vault_canary_last_run_timestamp_seconds{vault="prod"}': ["now-30", "fault+0", "now-120"]
