@@ -64,7 +64,7 @@ options:
   watchdog:
     description:
       - Names of the receivers that get the C(Watchdog) alert once a minute. Their type must be C(heartbeat) or
-        C(webhook).
+        C(webhook). No other list and no route in O(config) may use them.
     type: list
     elements: str
     default: []
@@ -81,7 +81,8 @@ options:
       - Your C(route) gets alerts in addition to the module's routes. O(critical) and O(default) can name your
         receivers. The module narrows your C(inhibit_rules), see C(docs/guides/alert-routes.md).
       - 'The value C({secret: NAME}) refers to an entry in O(secrets). An option that ends in C(_file) gets the path of
-        the secret file, and any other option gets the secret itself.'
+        the secret file, and any other option gets the secret itself. The module refuses a secret in an option that
+        the diff shows.'
     type: dict
     default: {}
   templates:
@@ -202,7 +203,7 @@ def _run(module: SecurityDrModule, command: Sequence[str]) -> tuple[int, str]:
         raise AlertingError(
             f"Cannot run {command[0]}: {error.strerror}. Install amtool, or set the amtool option to its path."
         ) from error
-    return code, err or out
+    return code, out + err
 
 
 def main() -> None:

@@ -138,9 +138,19 @@ def test_every_receiver_type_is_loaded_or_refused_by_name(site: Site) -> None:
     assert result.get("reloaded"), result
     found = {item["name"]: item["integrations"] for item in site.test()["receivers"]}
     assert all(found[kind] == [{"type": kind, "count": 2, "result": "unreachable"}] for kind in types)
-    for url in (f"ftp://example.com/{INLINE}", f"https://example.com:x/{INLINE}", INLINE):
-        invalid = {"name": "a", "slack_configs": [{"api_url": url}]}
-        assert "amtool rejects" in site.configure(config={"receivers": [invalid]})["msg"]
+
+
+def test_amtool_gives_its_reason_without_secrets(site: Site) -> None:
+    receivers = {
+        "invalid port": {"slack_configs": [{"api_url": 'https://u:Zq7"Zq7/x@example.com'}]},
+        "cannot unmarshal": {"telegram_configs": [{"chat_id": "Zq7`Zq7-1234567890"}]},
+    }
+    configs: dict[str, Any] = {reason: {"receivers": [{"name": "a", **item}]} for reason, item in receivers.items()}
+    configs['undefined receiver "nope"'] = {"route": {"receiver": "nope"}}
+    for reason, config in configs.items():
+        message = site.configure(config=config)["msg"]
+        assert reason in message
+        assert "Zq7" not in message
 
 
 def test_a_handwritten_configuration_keeps_working_and_hides_nothing(site: Site) -> None:
@@ -159,10 +169,13 @@ def test_a_handwritten_configuration_keeps_working_and_hides_nothing(site: Site)
     options = {"config": own, "replace": False, "default": ["muted"], "mute_time_intervals": {"default": ["always"]}}
     templates = {"own.tmpl": '{{ define "own" }}Hello {{ .CommonLabels.team }}{{ end }}'}
     assert [site.configure(**options, templates=templates)["changed"] for _time in range(2)] == [True, False]
-    assert "amtool rejects" in site.configure(**options, templates={"own.tmpl": "{{ end }}"})["msg"]
+    assert '"nofunc" not defined' in site.configure(**options, templates={"own.tmpl": "{{ nofunc }}"})["msg"]
     site.send({"alertname": "Source", "team": "chat"}, {"alertname": "Own", "team": "chat", "cluster": "a"})
     site.send({"alertname": "Warning", "id": "warning"})
     wait_for("the inhibition", lambda: site.inhibited() == {"warning"}, 30)
+    site.send({"alertname": "DeadMansSwitch", "severity": "critical", "team": "chat"})
+    routed = site.get("alerts?filter=alertname=DeadMansSwitch")[0]["receivers"]
+    assert {item["name"] for item in routed} == {"chat", "null"}
     site.send({"alertname": "Watchdog", "id": "beat"}, {"alertname": "Fire", "severity": "critical", "id": "fire"})
     assert site.inhibited() == {"warning"}
     wait_for("the notifications", lambda: all(map(site.hooks.arrived, ("page", "beat", "theirs", "chat"))), 60)

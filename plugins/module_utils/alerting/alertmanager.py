@@ -16,7 +16,15 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..redaction import looks_like_token
-from .alertmanager_own import build_test_routes, guard_inhibit_rule, guard_route, list_integrations, resolve_own_config
+from .alertmanager_own import (
+    HEARTBEAT_ALERTS,
+    build_test_routes,
+    check_heartbeat_receivers,
+    guard_inhibit_rule,
+    guard_route,
+    list_integrations,
+    resolve_own_config,
+)
 from .errors import AlertingError
 
 NULL_RECEIVER = "null"
@@ -126,6 +134,11 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
             kinds[name] = f"{integrations[0]}_configs" if integrations else ""
     for option in ("default", "critical", "watchdog"):
         _check_receiver_list(option, options[option], kinds)
+    check_heartbeat_receivers(options, own.get("route", {}))
+    for receiver in receivers:
+        if receiver["name"] in options["watchdog"]:
+            # The notification about a resolved Watchdog would count as one more heartbeat.
+            receiver["webhook_configs"][0]["send_resolved"] = False
     if not options["critical"]:
         raise AlertingError(
             "No receiver gets critical alerts. List at least one receiver in 'critical', preferably two."
@@ -168,8 +181,8 @@ def _build_routes(options: Mapping[str, Any], own_route: Optional[Mapping[str, A
     muted = options.get("mute_time_intervals") or {}
     routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
     routes += [guard_route(own_route)] if own_route else []
-    # Discard Watchdog here. Otherwise, the routes below would send it to the other receivers.
-    routes.append({"matchers": ['alertname="Watchdog"'], "receiver": NULL_RECEIVER})
+    # Discard heartbeats here. Otherwise, the routes below would send them to the other receivers.
+    routes.append({"matchers": [f'alertname=~"{"|".join(HEARTBEAT_ALERTS)}"'], "receiver": NULL_RECEIVER})
     timing = _build_timing("critical", muted.get("critical"))
     routes += [_build_route(name, 'severity="critical"', timing) for name in options["critical"]]
     timing = _build_timing("warning", muted.get("default"))

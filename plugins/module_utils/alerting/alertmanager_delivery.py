@@ -151,8 +151,9 @@ class DeliveryTest:
         timed = find_timed_receivers(self._config)
         results: list[dict[str, Any]] = []
         for name, kinds in zip(names, integrations):
-            result = "planned" if f'- {TEST_LABEL}="{encode_receiver(name)}"\n' in self._config else "unreachable"
-            result = "heartbeat" if name in heartbeats else result
+            result = "heartbeat" if name in heartbeats else "unreachable"
+            # A receiver with a test route gets real alerts, so it needs the test even if it also gets a heartbeat.
+            result = "planned" if f'- {TEST_LABEL}="{encode_receiver(name)}"\n' in self._config else result
             result = "skipped" if name in skip or (only and name not in only) else result
             if kinds:
                 items = [{"type": kind, "count": count, "result": result} for kind, count in kinds.items()]

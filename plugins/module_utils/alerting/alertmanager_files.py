@@ -27,6 +27,7 @@ from ..host.paths import discard_tree, remove_empty_directory, set_up_directory
 from ..host.service_paths import is_exposed
 from ..host.untrusted import load_json
 from ..host.validation import make_validation_directory
+from ..redaction import hide_url
 from .errors import AlertingError
 from .prometheus import Http
 
@@ -39,8 +40,8 @@ MAX_FILE_BYTES = 1024 * 1024
 """Maximum size of a configuration or a secret, in bytes."""
 RETRY_SECONDS = 0.5
 """Seconds between connection attempts."""
-_PUBLIC_SECTIONS = ("route", "inhibit_rules", "time_intervals", "mute_time_intervals", "templates")
-_PUBLIC_OPTION = re.compile(r"name|type|channel|to|(smtp_)?(from|smarthost|hello)|resolve_timeout|\w+_file")
+PUBLIC_SECTIONS = ("route", "inhibit_rules", "time_intervals", "mute_time_intervals", "templates")
+PUBLIC_OPTION = re.compile(r"name|type|channel|to|(smtp_)?(from|smarthost|hello)|resolve_timeout|\w+_file")
 
 
 class AlertmanagerServer:
@@ -119,7 +120,7 @@ def format_for_diff(content: Optional[Content]) -> str:
         return "(not written by this module, and not shown: it may hold secrets)\n"
     try:
         config = load_json(content.data[len(HEADER) :])
-        config = {key: value if key in _PUBLIC_SECTIONS else _hide(value, key) for key, value in config.items()}
+        config = {key: value if key in PUBLIC_SECTIONS else _hide(value, key) for key, value in config.items()}
     except (ValueError, KeyError, TypeError, AttributeError):
         return "(changed by hand, and not shown: it may hold secrets)\n"
     return json.dumps(config, indent=2) + "\n"
@@ -131,12 +132,20 @@ def _hide(value: Any, key: str) -> Any:
         return [_hide(item, key) for item in value]
     if isinstance(value, dict):
         return {name: _hide(item, name) for name, item in value.items()}
-    if not isinstance(value, str) or _PUBLIC_OPTION.fullmatch(key):
+    if not isinstance(value, str) or PUBLIC_OPTION.fullmatch(key):
         return value
     if key.endswith("url") and value.startswith(("http://", "https://")):
-        parts = urlsplit(value)
+        parts = urlsplit(hide_url(value))  # urlsplit alone takes a password with a slash for the port.
         return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}/(not shown)"
     return "(not shown)"
+
+
+def _hide_quotations(message: str, public: str) -> str:
+    """Hide each quotation that `public` does not contain. Alertmanager quotes parts of values, even of secrets."""
+    # The YAML parser puts up to ten characters between backticks, without escaping them. A truncated message may
+    # lack the closing quote.
+    quotation = r'"(?:[^"\\\n]|\\.)*"?|`(?s:.{0,10})`'
+    return re.sub(quotation, lambda match: match[0] if match[0][1:-1] in public else "(not shown)", message)
 
 
 class ConfigFiles:
@@ -258,7 +267,8 @@ class ConfigFiles:
         temp_path = os.path.join(directory, os.path.basename(self.dest))
         try:
             put(temp_path, after._replace(data=self._stage_templates(after.data, changes, directory), mode=0o600))
-            self._run_amtool(temp_path, self.dest)
+            templates = [item.after.data for item in changes if item.after and item.path.endswith(".tmpl")]
+            self._run_amtool(temp_path, self.dest, format_for_diff(after) + b"".join(templates).decode())
         finally:
             discard_tree(directory)
         return None
@@ -290,10 +300,10 @@ class ConfigFiles:
         self._run_amtool(self._original, self._original)
         return None
 
-    def _run_amtool(self, path: str, label: str) -> None:
+    def _run_amtool(self, path: str, label: str, public: str = "") -> None:
         code, output = self._check(path)
         if code != 0:
-            output = output.replace(path, label).strip()[-1500:]
+            output = " ".join(_hide_quotations(output.replace(path, label), public).split())[:1500]
             raise AlertingError(f"amtool rejects {label}: {output} Nothing was changed.")
 
     def needs_reload(self, changes: Sequence[Change]) -> bool:
@@ -333,7 +343,10 @@ class ConfigFiles:
         if self._server is None:
             return
         current = read(self.dest, MAX_FILE_BYTES)
-        self._server.reload()
+        try:
+            self._server.reload()
+        except AlertingError as error:
+            raise AlertingError(_hide_quotations(str(error), format_for_diff(current))) from None
         if current is not None and self._server.config_hash() != compute_config_hash(current.data):
             raise AlertingError(
                 f"Alertmanager at {self._server.url} was reloaded, but does not use {self.dest}: its --config.file "

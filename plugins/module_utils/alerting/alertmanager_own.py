@@ -91,31 +91,66 @@ def _add_matchers(section: Mapping[str, Any], key: str, matchers: Sequence[str])
     return {**section, key: [*_check_list(section.get(key) or [], str, key), *matchers]}
 
 
-def _walk(route: Mapping[str, Any], receiver: str = "", heartbeat: str = "") -> Iterator[tuple[str, str]]:
-    """Yield the receiver of each route, and the heartbeat alert that the route selects or ""."""
-    receiver = str(route.get("receiver") or receiver)
-    match = re.search(rf"alertname=~?[^,]*?\b({'|'.join(HEARTBEAT_ALERTS)})\b", _describe_matchers(route))
-    heartbeat = match[1] if match else heartbeat
-    yield receiver, heartbeat
+def _walk(route: Mapping[str, Any], receiver: str = "", matchers: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the receiver of each route, and the description of its matchers and those of its parents."""
+    receiver, matchers = str(route.get("receiver") or receiver), f"{matchers},{_describe_matchers(route)}"
+    yield receiver, matchers
     for child in _check_list(route.get("routes") or [], dict, "routes"):
-        yield from _walk(child, receiver, heartbeat)
+        yield from _walk(child, receiver, matchers)
+
+
+def find_alert_receivers(routes: Sequence[Mapping[str, Any]]) -> set[str]:
+    """Return the receivers that can get other alerts than heartbeats from these routes."""
+    name = f"({'|'.join(HEARTBEAT_ALERTS)})"
+    only_heartbeats = rf"\balertname=~?[(^]*{name}(\|{name})*[)$]*[],}}]"
+    found = _walk({"routes": list(routes)})
+    return {receiver for receiver, matchers in found if not re.search(only_heartbeats, matchers)}
+
+
+def check_heartbeat_receivers(options: Mapping[str, Any], own_route: Mapping[str, Any]) -> None:
+    """Raise AlertingError if a dead man's switch could get an alert that is not its heartbeat."""
+    used = {*options["critical"], *options["default"], *(name for name, _matchers in _walk(own_route))}
+    heartbeats = {name for name, settings in options["receivers"].items() if settings["type"] == "heartbeat"}
+    if names := used.intersection(options["watchdog"]) | (heartbeats & find_alert_receivers([own_route])):
+        raise AlertingError(
+            f"Cannot send other alerts to the heartbeat receiver {min(names)}: each alert would reset the dead man's "
+            "switch, even during an outage. Nothing was changed. Remove the receiver from 'critical', 'default' and "
+            "the routes in 'config'."
+        )
 
 
 def guard_route(route: Mapping[str, Any]) -> dict[str, Any]:
     """Return the operator's routing tree as a branch that consumes no alert, and gets Watchdog only if it asks."""
-    wants_watchdog = any(heartbeat == "Watchdog" for _receiver, heartbeat in _walk(route))
+    wants_watchdog = any(re.search(r"alertname=~?[^,]*?\bWatchdog\b", matchers) for _name, matchers in _walk(route))
     return {**_add_matchers(route, "matchers", [] if wants_watchdog else ['alertname!="Watchdog"']), "continue": True}
+
+
+def _list_restrictions(rule: Mapping[str, Any]) -> list[str]:
+    """Return the target matchers that an inhibit rule lacks to spare critical alerts and other clusters."""
+    target = _describe_matchers(rule, "target_")
+    is_explicit = re.search(r"alertname=~?\(?\w|severity=~?([^,]*critical|[\w|()]+[],}])|severity!=critical\b", target)
+    # Alertmanager considers a label equal if both alerts lack it. Alerts from hosts have a cluster but no namespace.
+    equal = _check_list(rule.get("equal") or [], str, "equal")
+    labels = [label for label in ("cluster", "namespace") if label in equal][:1]
+    required = [f'{label}!=""' for label in labels if not re.search(rf"\b{label}!=[],]", target)]
+    return required if is_explicit else ['severity!="critical"', *required]
 
 
 def guard_inhibit_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
     """Return the operator's rule with matchers that prevent accidents. Each added matcher only narrows the rule."""
-    targets = ['alertname!="Watchdog"']
-    if not re.search(r"alertname=~?\(?\w|severity=~?[^,]*critical", _describe_matchers(rule, "target_")):
-        targets.append('severity!="critical"')
-    # Alertmanager considers a label equal if both alerts lack it. Alerts from hosts have a cluster but no namespace.
-    equal = _check_list(rule.get("equal") or [], str, "equal")
-    targets += [f'{label}!=""' for label in ("cluster", "namespace") if label in equal][:1]
+    targets = ['alertname!="Watchdog"', *_list_restrictions(rule)]
     return _add_matchers(_add_matchers(rule, "target_matchers", targets), "source_matchers", [f'{TEST_LABEL}=""'])
+
+
+def describe_narrowed_rules(config: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a warning for each inhibit rule that inhibits fewer real alerts than the operator has written."""
+    for number, rule in enumerate(config.get("inhibit_rules") or [], 1):
+        if added := _list_restrictions(rule):
+            advice = ' To inhibit critical alerts too, add severity=~"critical|warning".'
+            yield (
+                f"The module adds {' and '.join(added)} to the target_matchers of inhibit rule {number} in 'config'. "
+                f"To remove this warning, add the same yourself.{advice if 'critical' in added[0] else ''}"
+            )
 
 
 def encode_receiver(name: str) -> str:
@@ -124,9 +159,8 @@ def encode_receiver(name: str) -> str:
 
 
 def build_test_routes(routes: Sequence[Mapping[str, Any]], receivers: Sequence[Mapping[str, Any]]) -> list[Any]:
-    """Return a route for the delivery test of each receiver that `routes` use, unless it gets a heartbeat."""
-    found = list(_walk({"routes": list(routes)}))
-    names = {name for name, _heartbeat in found} - {name for name, heartbeat in found if heartbeat}
+    """Return a route for the delivery test of each receiver that `routes` use, unless it gets only heartbeats."""
+    names = find_alert_receivers(routes)
     return [
         {
             "matchers": [f'{TEST_LABEL}="{encode_receiver(receiver["name"])}"'],

@@ -13,8 +13,9 @@ from typing import Any
 
 from ..host.owned_files import Change
 from .alertmanager import Secrets, build_alertmanager_config, describe_exposed_urls, read_minor_version
+from .alertmanager_checks import check_own_values, describe_exposed_secrets
 from .alertmanager_files import AlertmanagerServer, ConfigFiles, format_for_diff, serialize_config
-from .alertmanager_own import check_receiver_types
+from .alertmanager_own import check_receiver_types, describe_narrowed_rules
 from .errors import AlertingError
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
@@ -50,10 +51,14 @@ def _plan_install(
 ) -> list[Change]:
     secrets = Secrets(options["secrets"], files.secrets_directory)
     config = build_alertmanager_config(options, secrets)
+    check_own_values(options["config"])
     read_version = cache(lambda: run([options["amtool"], "--version"])[1])
     own_receivers = options["config"].get("receivers") or []
-    if own_receivers and (minor := read_minor_version(read_version)):
+    minor = read_minor_version(read_version) if own_receivers else None
+    if minor:
         check_receiver_types(own_receivers, minor)
+    for text in (*describe_exposed_secrets(options["config"], minor), *describe_narrowed_rules(options["config"])):
+        warn(text)
     if warning := describe_exposed_urls(options["receivers"], read_version, own_receivers):
         warn(warning)
     for name, text in options["templates"].items():

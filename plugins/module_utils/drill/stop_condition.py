@@ -91,8 +91,12 @@ class StopCondition:
     def poll(self) -> str:
         """Return the reason to end the fault, or an empty string."""
         try:
+            current = self._list_unexpected(inhibited=True)
+            self._earlier &= current
             # The fault's own alerts may inhibit a real one, so a new alert counts even if it is inhibited.
-            firing = self._list_unexpected(inhibited=True) - self._earlier
+            firing = current - self._earlier
+            if self._earlier and not firing:
+                firing = self._list_unexpected(inhibited=False)
         except AlertingError as error:
             limit = self._options["unreachable_after"]
             if self._clock() - self._answered_at < limit:
@@ -178,11 +182,16 @@ def _split_address(address: str) -> tuple[str, Optional[int]]:
         return address.lower(), None
 
 
+def _hide(name: str, value: str) -> str:
+    # The instance of a probe is a URL, with or without a scheme.
+    return hide_url(value) if name == "instance" or "://" in value else value
+
+
 def _describe(alerts: set[_LabelSet]) -> str:
     # The size of a record is limited, and Alertmanager chooses the labels.
     names = []
     for labels in map(dict, alerts):
-        shown = ", ".join(f"{name}={labels[name]:.100}" for name in _NAMED_LABELS if name in labels)
+        shown = ", ".join(f"{name}={_hide(name, labels[name]):.100}" for name in _NAMED_LABELS if name in labels)
         names.append(f"{labels.get('alertname', 'unnamed'):.100}" + (f" ({shown})" if shown else ""))
     more = f" and {len(names) - _MAX_NAMED_ALERTS} more" if len(names) > _MAX_NAMED_ALERTS else ""
     return escape_line(f"an unexpected alert is firing: {', '.join(sorted(names)[:_MAX_NAMED_ALERTS])}{more}")

@@ -69,7 +69,7 @@ def test_critical_alerts_go_to_all_named_receivers_in_time() -> None:
 def test_watchdog_goes_to_the_heartbeat_receiver_only() -> None:
     first, second, *others = without_test_routes(build())
     assert (first["receiver"], first["group_interval"], first["continue"]) == ("beat", "30s", True)
-    assert second == {"matchers": ['alertname="Watchdog"'], "receiver": "null"}
+    assert second == {"matchers": ['alertname=~"Watchdog|DeadMansSwitch"'], "receiver": "null"}
     assert all("Watchdog" not in json.dumps(route) for route in others)
     assert index_receivers(build())["beat"] == {"url": "https://hc.example.com/ping", "send_resolved": False}
 
@@ -82,7 +82,7 @@ def test_each_prometheus_can_have_its_own_heartbeat() -> None:
     )
     assert (first["receiver"], first["matchers"]) == ("mon-1", ['alertname="Watchdog"', 'prometheus="mon-1"'])
     assert second["matchers"] == ['alertname="Watchdog"', r'prometheus="mon\"2"']
-    assert null["matchers"] == ['alertname="Watchdog"']
+    assert null["matchers"] == ['alertname=~"Watchdog|DeadMansSwitch"']
 
 
 def test_a_heartbeat_is_repeated_every_minute() -> None:

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.stop_condition import SPEC, StopCondition
@@ -69,6 +70,37 @@ def test_short_loss_of_alertmanager_is_tolerated() -> None:
     condition = StopCondition(OPTIONS, clock=iter([0, 29, 30]).__next__)
     assert condition.poll() == ""
     assert condition.poll().startswith("no Alertmanager has responded for 30 s")
+
+
+def watch(monkeypatch: pytest.MonkeyPatch, alerts: list[tuple[dict[str, str], bool]]) -> StopCondition:
+    """Start a condition with a simulated Alertmanager. Each alert has labels, and is inhibited or not."""
+
+    def list_alerts(_server: Alertmanager, *, inhibited: bool) -> list[dict[str, Any]]:
+        return [{"labels": labels} for labels, is_inhibited in alerts if inhibited or not is_inhibited]
+
+    monkeypatch.setattr(Alertmanager, "list_active_alerts", list_alerts)
+    condition = StopCondition(OPTIONS)
+    condition.start()
+    return condition
+
+
+@pytest.mark.parametrize("resolves", [False, True], ids=["the inhibition ends", "fires again"])
+def test_an_earlier_inhibited_alert_counts_after_a_change(monkeypatch: pytest.MonkeyPatch, resolves: bool) -> None:
+    alerts = [({"alertname": "Sealed"}, True)]
+    condition = watch(monkeypatch, alerts)
+    if resolves:
+        alerts.clear()
+    assert condition.poll() == ""
+    alerts[:] = [({"alertname": "Sealed"}, resolves)]
+    assert condition.poll() == "an unexpected alert is firing: Sealed"
+
+
+def test_the_reason_hides_the_secret_parts_of_urls(monkeypatch: pytest.MonkeyPatch) -> None:
+    alerts: list[tuple[dict[str, str], bool]] = []
+    condition = watch(monkeypatch, alerts)
+    labels = {"instance": "u:SECRET@app/a?token=SECRET", "job": "shop/web", "name": "https://hc/SECRET"}
+    alerts.append(({"alertname": "A", **labels}, False))
+    assert condition.poll().endswith("A (instance=(hidden)@app/(hidden), job=shop/web, name=https://hc/(hidden))")
 
 
 def test_role_declares_only_alerts_that_exist() -> None:

@@ -31,7 +31,7 @@ def attacker() -> Iterator[Attacker]:
         yield started
 
 
-def create_directory(path: Path, mode: int = 0o700, content: str = "{}") -> Path:
+def create_directory(path: Path, mode: int = 0o700, content: str = '{"name": "x"}') -> Path:
     path.mkdir()
     path.chmod(mode)
     (path / "x.json").write_text(content)
@@ -43,7 +43,7 @@ def test_directory_with_an_acl_is_not_trusted(attacker: Attacker) -> None:
     parent = create_directory(attacker.directory / "parent", 0o775)
     state = create_directory(parent / "state")
     (parent / "link").symlink_to("state")
-    assert FaultInjector(state).state("x") == {}
+    assert FaultInjector(state).state("x") == {"name": "x"}
     assert service_paths.resolve(f"{parent}/link") == str(state)
     allow_by_acl(parent)
     with pytest.raises(FileError, match="0775 with an ACL"):
@@ -51,7 +51,7 @@ def test_directory_with_an_acl_is_not_trusted(attacker: Attacker) -> None:
     with pytest.raises(FileError, match="link that another user"):
         service_paths.resolve(f"{parent}/link")
     parent.chmod(0o755)
-    assert FaultInjector(state).state("x") == {}
+    assert FaultInjector(state).state("x") == {"name": "x"}
 
 
 def test_fault_state_comes_from_the_checked_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -62,7 +62,7 @@ def test_fault_state_comes_from_the_checked_directory(tmp_path: Path, monkeypatc
         create_directory(state, content='{"rollback": ["planted"]}')
 
     monkeypatch.setattr(Directory, "check_private", swap)
-    assert FaultInjector(state).state("x") == {}
+    assert FaultInjector(state).state("x") == {"name": "x"}
 
 
 WIDEN: dict[str, Callable[[Path], object]] = {
@@ -103,7 +103,7 @@ def test_amtool_reads_a_file_that_no_other_user_can_replace(attacker: Attacker) 
         return 0, ""
 
     files = ConfigFiles(f"{attacker.home}/alertmanager.yml", grp.getgrgid(0).gr_name, check, None)
-    files.check(files.plan_install(b"{}", {}))
+    files.check(files.plan_install(serialize_config({}), {}))
     assert not checked[0].parent.exists()
 
 
