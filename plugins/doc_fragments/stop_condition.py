@@ -15,7 +15,7 @@ options:
     description:
       - Ends the fault early. A background process on the host queries Alertmanager every second, and rolls the fault
         back as soon as an unexpected alert fires. The process does not depend on the controller.
-      - Silenced alerts do not count. An inhibited alert counts, unless it was firing before the fault.
+      - Silenced alerts do not count. An inhibited alert counts, unless it has been firing since before the fault.
       - The module injects nothing if an unexpected alert fires already, or if no Alertmanager responds. Check mode
         verifies only that an Alertmanager responds.
     type: dict

@@ -177,7 +177,7 @@ def reload_if_needed(module: SecurityDrModule) -> dict[str, object]:
     for job, interval in slow.items():
         module.warn(
             f"Targets of the job {job} are scraped every {interval:g} s: "
-            "their alerts may take more than 2 minutes to fire."
+            "their alerts may take more than 2 minutes to fire. Above 30 s, the alerts on a rate cannot fire at all."
         )
     alerts = {path: [rule.name for rule in rules if rule.is_alert] for path, rules in expected.items()}
     return {"changed": needed, "alerts": alerts, "slow_scrapes": slow}

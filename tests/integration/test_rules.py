@@ -23,6 +23,7 @@ from lab.situations import HISTORY, SITUATIONS, STEP, Situation, read_rules
 
 ROOT = Path(__file__).resolve().parents[2]
 ALL_RULES = read_rules()
+EXPORTERS = ("node", "cert-manager", "x509-certificate-exporter", "fluent-bit")
 RULES = sorted((ROOT / "roles").glob("*/files/*.rules.yml"))
 TESTS = sorted(Path(__file__).with_name("rules").glob("*.test.yml"))
 
@@ -93,8 +94,11 @@ def write_situation_test(situation: Situation, directory: Path) -> Path:
     for series in situation.simulate():
         labels = "".join(f'{name}="{value}",' for name, value in series.target._asdict().items())
         values = series.values(HISTORY, HISTORY // STEP, (end - HISTORY) // STEP + 1)
-        text = " ".join("stale" if value is None else f"{value:f}" for value in values)
-        inputs.append({"series": series.name.replace("{", "{" + labels), "values": text})
+        texts = ["stale" if value is None else f"{value:f}" for value in values]
+        # One scrape of each exporter fails while the alert fires. For other targets, that failure has its own alerts.
+        if series.target.job in EXPORTERS and "stale" not in texts:
+            texts[fired // STEP + 30] = "0" if series.name == "up{}" else "stale"
+        inputs.append({"series": series.name.replace("{", "{" + labels), "values": " ".join(texts)})
     firing = f'ALERTS{{alertname="{situation.alert}", alertstate="firing"'
     queries = [
         (HISTORY - STEP, f"absent(count_over_time({firing}}}[1d]))"),

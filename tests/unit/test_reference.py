@@ -8,12 +8,12 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.canary import job as canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import metrics as recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import metrics as snapshot
+from lab.situations import read_rules
 
 ROOT = Path(__file__).resolve().parents[2]
 REFERENCE = ROOT / "docs" / "reference"
@@ -39,8 +39,7 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
         + recovery.render_metrics({"status": "failed", "nodes": []}, 1.0)
         + canary.render_metrics({"name": "a", "failed_step": None, "steps": {"login": 1}}, ["login"])
     )
-    rules = yaml.safe_load((ROOT / "roles/monitoring_rules/files/monitoring-health.rules.yml").read_text())
-    recorded_names = [rule["record"] for rule in rules["groups"][0]["rules"] if "record" in rule]
+    recorded_names = [rule["record"] for rule in read_rules() if "record" in rule]
     documented_names = re.findall(r"^\| `([\w:]+)` \|", (REFERENCE / "metrics.md").read_text(), re.MULTILINE)
     assert sorted(documented_names) == sorted([*re.findall(r"# TYPE (\w+)", exposition), *recorded_names])
 

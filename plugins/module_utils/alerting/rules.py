@@ -19,8 +19,11 @@ DEFAULT_COMPONENT = "prometheus"
 _LABEL_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*\Z")
 _JOB_NAME = re.compile(r"[a-zA-Z0-9_.:/-]+\Z")
 _JOB_MATCHER = re.compile(r'\bjob(=~?)"([^"]*)"')
-# Labels that identify and route alerts.
-_RESERVED = frozenset({"alertname", "severity", "component", "instance", "job", "name", "prometheus"})
+# Labels that route alerts or distinguish them. A rule fails if two of its alerts get the same labels.
+_RESERVED = frozenset(
+    {"alertname", "severity", "component", "prometheus", "instance", "job", "namespace", "pod", "name", "route"}
+    | {"destination", "device", "integration", "mountpoint", "part", "reason", "rule", "status", "tenant", "vault"}
+)
 _ABOUT_THIS_SERVER = ("Watchdog", "PrometheusNotIngesting")
 
 
@@ -39,6 +42,12 @@ def jobs(source: Mapping[str, Any]) -> set[str]:
     """Return the job names that the expressions in the rule file use."""
     matchers_per_rule = [_JOB_MATCHER.findall(rule["expr"]) for group in source["groups"] for rule in group["rules"]]
     return {name for matchers in matchers_per_rule for _operator, names in matchers for name in names.split("|")}
+
+
+def get_names(job: str, job_names: Mapping[str, Any]) -> list[Any]:
+    """Return the actual names of a job in the rule file. A value of `job_names` is one name or a list of names."""
+    names = job_names.get(job, job)
+    return list(names) if isinstance(names, list) else [names]
 
 
 def select(
@@ -66,7 +75,7 @@ def select(
     """
     reject_unknown("component", enabled_components, components(source))
     reject_unknown("job", job_names, jobs(source))
-    for name in job_names.values():
+    for name in (name for job in job_names for name in get_names(job, job_names) or [[]]):
         if not isinstance(name, str) or not _JOB_NAME.match(name):
             raise AlertingError(f"{name!r} is not a valid job name for rules: use letters, digits and _.:/-")
     _reject_duplicate_jobs(jobs(source), job_names)
@@ -107,11 +116,11 @@ def _customize_rule(
 
 def _rename_jobs(expression: str, job_names: Mapping[str, str]) -> str:
     def matcher(match: re.Match[str]) -> str:
-        names = [job_names.get(name, name) for name in match[2].split("|")]
-        if match[1] == "=~":
-            # The dot is the only character in a job name that is special in regular expressions.
-            names = [name.replace(".", "[.]") for name in names]
-        return f'job{match[1]}"{"|".join(names)}"'
+        names = [name for job in match[2].split("|") for name in get_names(job, job_names)]
+        if match[1] == "=" and len(names) == 1:
+            return f'job="{names[0]}"'
+        # The dot is the only character in a job name that is special in regular expressions.
+        return f'job=~"{"|".join(names).replace(".", "[.]")}"'
 
     return _JOB_MATCHER.sub(matcher, expression)
 
@@ -120,7 +129,8 @@ def _reject_duplicate_jobs(known_names: Collection[str], job_names: Mapping[str,
     """Reject duplicate job names, because each job's rules would match the other job's targets."""
     jobs_by_name: dict[str, list[str]] = {}
     for job in sorted(known_names):
-        jobs_by_name.setdefault(job_names.get(job, job), []).append(job)
+        for name in get_names(job, job_names):
+            jobs_by_name.setdefault(name, []).append(job)
     for name, source_jobs in jobs_by_name.items():
         if len(source_jobs) > 1:
             raise AlertingError(

@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from .errors import AlertingError
-from .rules import DEFAULT_COMPONENT, jobs, reject_unknown
+from .rules import DEFAULT_COMPONENT, get_names, jobs, reject_unknown
 
 EXPECTED = "security:job_targets:expected"
 """The recorded series that MonitoringTargetVanished compares with the actual number of targets."""
@@ -22,7 +22,7 @@ ScrapeConfig = Mapping[str, Any]
 
 def check_cluster_labels(scrape_configs: Sequence[ScrapeConfig], job_names: Mapping[str, str]) -> None:
     """Raise AlertingError if a static Vault target has no `cluster` label. `job_names` has the actual job names."""
-    vault_jobs = {job_names.get(job, job): job for job in ("vault", "vault-health")}
+    vault_jobs = {name: job for job in ("vault", "vault-health") for name in get_names(job, job_names)}
     for config in scrape_configs:
         job = vault_jobs.get(config.get("job_name", ""))
         for group in config.get("static_configs", []) if job else []:
@@ -56,8 +56,7 @@ def count_expected(
     reject_unknown("job", declared, jobs(source))
     configs = {config.get("job_name"): config for config in scrape_configs}
     counts = {}
-    for job in sorted(jobs(source)):
-        name = job_names.get(job, job)
+    for job, name in ((job, name) for job in sorted(jobs(source)) for name in get_names(job, job_names)):
         if job in declared:
             if not str(declared[job]).isdecimal():
                 raise AlertingError(f"The expected number of targets for {job} is {declared[job]!r}, not 0 or more.")

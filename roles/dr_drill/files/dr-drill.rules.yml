@@ -6,6 +6,7 @@ groups:
       # The metric is 0 for a drill part that has never passed. A quarter has up to 92 days.
       - alert: DrillOverdue
         expr: time() - max by (cluster, part) (custodes_drill_last_passed_timestamp_seconds) > (100 * 86400)
+        keep_firing_for: 1m
         labels:
           severity: warning
         annotations:
@@ -19,6 +20,7 @@ groups:
 
       - alert: DrillFindingsOpen
         expr: max by (cluster) (custodes_drill_open_findings) > 0 and time() - max by (cluster) (custodes_drill_last_run_timestamp_seconds) > (60 * 86400)
+        keep_firing_for: 1m
         labels:
           severity: warning
         annotations:

@@ -4,8 +4,10 @@
 groups:
   - name: host-detection
     rules:
+      # After a boot, the metrics file is old until the first scan has ended.
       - alert: HostDetectionSilent
-        expr: time() - host_detection_last_run_timestamp_seconds > (15 * 60)
+        expr: time() - host_detection_last_run_timestamp_seconds > (15 * 60) unless on (cluster, instance) time() - node_boot_time_seconds < 600
+        keep_firing_for: 1m
         labels:
           severity: critical
         annotations:
@@ -21,6 +23,7 @@ groups:
       - alert: HostDetectionMissing
         expr: up{job="node"} == 1 unless on (cluster, instance) host_detection_last_run_timestamp_seconds
         for: 15m
+        keep_firing_for: 1m
         labels:
           severity: critical
         annotations:
@@ -33,6 +36,7 @@ groups:
       - alert: HostDetectionFailed
         expr: host_detection_last_run_success == 0
         for: 10m
+        keep_firing_for: 1m
         labels:
           severity: critical
         annotations:
@@ -44,6 +48,7 @@ groups:
 
       - alert: HostDetectionFinding
         expr: sum by (cluster, instance, rule) (host_detection_findings{severity="critical"}) > 0
+        keep_firing_for: 1m
         labels:
           severity: critical
         annotations:
@@ -55,6 +60,7 @@ groups:
 
       - alert: HostDetectionFinding
         expr: sum by (cluster, instance, rule) (host_detection_findings{severity="high"}) > 0
+        keep_firing_for: 1m
         labels:
           severity: warning
         annotations:
@@ -67,6 +73,7 @@ groups:
       - alert: HostDetectionBlindSpots
         expr: host_detection_blind_spots > (0)
         for: 15m
+        keep_firing_for: 1m
         labels:
           severity: warning
         annotations:
@@ -81,6 +88,7 @@ groups:
           min_over_time(host_detection_delivery_waiting[30m]) > 0
           or host_detection_delivery_rejected > 0
           or host_detection_delivery_dropped > 0
+        keep_firing_for: 1m
         labels:
           severity: warning
         annotations:

@@ -7,6 +7,7 @@
 # The `for` duration covers at least three evaluations, so that neither a missed scrape nor a short restart fires an alert.
 # `up == 0` does not match a target that disappeared, and absent(up) does not match one that is down, so the rules use both.
 # If Prometheus stores no samples, every target seems to be absent. A term for missing data therefore requires a recent `up` sample.
+# A failed scrape removes the series of a target, so a rule on a gauge has keep_firing_for, unless another alert reports the target.
 # A number in parentheses is the threshold that monitoring_rules_overrides can replace.
 # A restart resets a counter, which changes() counts too. Rules that fire on the second change subtract the resets.
 # Every join includes `cluster`, because two clusters may use the same instance names.
@@ -85,6 +86,18 @@ groups:
           up{job="vault"} == 1 and on (cluster, namespace, job, instance) vault_core_active{job="vault"} == 1
           or up{job="vault"} == 1
           and on (namespace, job, instance) (vault_core_active{job="vault"} == 1 unless on (cluster, namespace, job, instance) up)
+        labels: {component: vault}
+
+      # The seal state of each target. A node without cluster_name also exports a series from before it knew its cluster's name, and
+      # never updates that series. The first two terms therefore prefer a series with the name, in `exported_cluster` or in `cluster`.
+      - record: security:vault_unsealed:bool
+        expr: >-
+          up{job="vault"} * on (cluster, namespace, job, instance) group_left ()
+          min by (cluster, namespace, job, instance) (vault_core_unsealed{job="vault", exported_cluster!=""})
+          or up{job="vault"} * on (namespace, job, instance) group_left ()
+          min by (namespace, job, instance) (vault_core_unsealed{job="vault", cluster!=""} unless on (cluster, namespace, job, instance) up)
+          or up{job="vault"} * on (cluster, namespace, job, instance) group_left ()
+          min by (cluster, namespace, job, instance) (vault_core_unsealed{job="vault"})
         labels: {component: vault}
 
       # Records per second that each output should deliver: the input, without the records that filters drop. An OTLP input also
@@ -315,6 +328,7 @@ groups:
       - alert: HostClockNotSynchronized
         expr: node_timex_sync_status{job="node"} == 0 and node_timex_maxerror_seconds{job="node"} >= 16
         for: 10m
+        keep_firing_for: 30s
         labels: {severity: warning, component: prometheus}
         annotations:
           summary: The clock of {{ $labels.instance }} is not synchronized.
@@ -344,14 +358,11 @@ groups:
           description: At the rate of the last hour, its space or its inodes will soon run out. Vault, Prometheus and log backends fail on a full disk.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/filesystem-filling-up.md
 
-      # LogPipelineDiskLow covers the hosts that run Fluent Bit.
       - alert: FilesystemAlmostFull
         expr: >-
-          label_replace((node_filesystem_avail_bytes < (0.05) * node_filesystem_size_bytes < 10e9
+          (node_filesystem_avail_bytes < (0.05) * node_filesystem_size_bytes < 10e9
           or node_filesystem_files_free < (0.05) * node_filesystem_files)
-          and node_filesystem_readonly{job="node", mountpoint!~"/(boot|efi|media|run|snap|var/lib/(containerd|docker|kubelet)/.+)(/.*)?"} == 0,
-          "host", "$1", "instance", "(.*?)(:[0-9]+)?")
-          unless on (cluster, host) label_replace(security:log_records:rate1m, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
+          and node_filesystem_readonly{job="node", mountpoint!~"/(boot|efi|media|run|snap|var/lib/(containerd|docker|kubelet)/.+)(/.*)?"} == 0
           or kubelet_volume_stats_available_bytes{persistentvolumeclaim=~".*(vault|openbao|prometheus|alertmanager|loki|opensearch|elasticsearch).*"}
           < (0.05) * kubelet_volume_stats_capacity_bytes
           or kubelet_volume_stats_inodes_free{persistentvolumeclaim=~".*(vault|openbao|prometheus|alertmanager|loki|opensearch|elasticsearch).*"}
@@ -399,7 +410,7 @@ groups:
       - alert: AlertmanagerClusterOutOfSync
         expr: >-
           alertmanager_cluster_members{job="alertmanager"}
-          < on (cluster, namespace, job) group_left () count by (cluster, namespace, job) (up{job="alertmanager"} == 1)
+          < on (cluster, namespace, job) group_left () count by (cluster, namespace, job) (alertmanager_cluster_members{job="alertmanager"})
           or count by (cluster, namespace, job) (count_values by (cluster, namespace, job) ("hash", alertmanager_config_hash{job="alertmanager"})) > 1
         for: 1m
         labels: {severity: warning, component: alertmanager}
@@ -453,12 +464,10 @@ groups:
 
       # A sealed node stops exporting the metric after prometheus_retention_time, so the rule uses the last known value. A sealed
       # node also answers scrapes only if unauthenticated_metrics_access is enabled. A node that starts sealed has no last known
-      # value, but the sys/health probe detects it. The second term matches series that have the `cluster` label of Vault.
+      # value, but the sys/health probe detects it.
       - alert: VaultSealed
         expr: >-
-          last_over_time(vault_core_unsealed{job="vault"}[1d]) == 0 and on (cluster, namespace, job, instance) up{job="vault"} == 1
-          or (last_over_time(vault_core_unsealed{job="vault"}[1d]) == 0 unless on (cluster, namespace, job, instance) last_over_time(up{job="vault"}[1d]))
-          and on (namespace, job, instance) up{job="vault"} == 1
+          last_over_time(security:vault_unsealed:bool[1d]) == 0 and ignoring (component) up{job="vault"} == 1
           or probe_http_status_code{job="vault-health"} == 503
         for: 20s
         labels: {severity: critical, component: vault}
@@ -579,6 +588,7 @@ groups:
           up{job="fluent-bit"} == 1 unless on (cluster, job, instance)
           count by (cluster, job, instance) (fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary"}) >= 2
         for: 1m
+        keep_firing_for: 30s
         labels: {severity: warning, component: fluent_bit}
         annotations:
           summary: Fluent Bit on {{ $labels.instance }} does not ship every line to two backends.
@@ -644,11 +654,13 @@ groups:
       # inputs of a host have stopped. It keeps firing until the input reads a record.
       - alert: LogPipelineInputSilent
         expr: >-
-          fluentbit_input_records_total{job="fluent-bit", name!~"heartbeat|storage_backlog.*|emitter_for_.*"} == fluentbit_input_records_total offset 1h
+          increase(fluentbit_input_records_total{job="fluent-bit", name!~"heartbeat|storage_backlog.*|emitter_for_.*"}[1h]) == 0
           and on (cluster, job, instance, name) (changes(fluentbit_input_records_total{job="fluent-bit"}[1h] offset 1h) >= (30)
-          or ALERTS{alertname="LogPipelineInputSilent", alertstate="firing"})
-          or sum by (cluster, job, instance) (changes(fluentbit_input_records_total{job="fluent-bit", name!="heartbeat"}[1h])) == 0
-          and on (cluster, job, instance) fluentbit_input_records_total{job="fluent-bit"} offset 1h
+          or last_over_time(ALERTS{alertname="LogPipelineInputSilent", alertstate="firing"}[15m]))
+          and on (cluster, job, instance) last_over_time(fluentbit_input_records_total{job="fluent-bit"}[2m])
+          or sum by (cluster, job, instance) (increase(fluentbit_input_records_total{job="fluent-bit", name!="heartbeat"}[1h])) == 0
+          and on (cluster, job, instance) last_over_time(fluentbit_input_records_total{job="fluent-bit"}[5m] offset 1h)
+        for: 1m
         labels: {severity: warning, component: fluent_bit}
         annotations:
           summary: Fluent Bit on {{ $labels.instance }} reads no records{{ with $labels.name }} from the input {{ . }}{{ end }}.
@@ -661,6 +673,7 @@ groups:
           fluentbit_output_chunk_available_capacity_percent{job="fluent-bit"} < 100 * (0.25)
           or fluentbit_storage_fs_chunks{job="fluent-bit"} > 16384 - 16384 * (0.25)
         for: 30s
+        keep_firing_for: 30s
         labels: {severity: warning, component: fluent_bit}
         annotations:
           summary: "The {{ with $labels.name }}{{ . }} {{ end }}log queue of {{ $labels.instance }} is almost full."
@@ -678,6 +691,7 @@ groups:
           "host", "$1", "instance", "(.*?)(:[0-9]+)?")
           and on (cluster, host) label_replace(up{job="fluent-bit"}, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
         for: 30s
+        keep_firing_for: 30s
         labels: {severity: warning, component: fluent_bit}
         annotations:
           summary: The file system {{ $labels.mountpoint }} of {{ $labels.host }} is almost full.
@@ -694,6 +708,7 @@ groups:
           "host", "$1", "instance", "(.*?)(:[0-9]+)?")
           and on (cluster, host) label_replace(up{job="fluent-bit"}, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
         for: 20s
+        keep_firing_for: 30s
         labels: {severity: critical, component: fluent_bit}
         annotations:
           summary: The file system {{ $labels.mountpoint }} of {{ $labels.host }} is full.
@@ -725,16 +740,20 @@ groups:
 
       - alert: LogPipelineDeadLetters
         expr: log_dead_letters_bytes > 0
+        keep_firing_for: 30s
         labels: {severity: warning, component: fluent_bit}
         annotations:
           summary: "{{ $labels.instance }} holds log records that the {{ $labels.name }} backend did not accept."
           description: The records are missing from that backend until an operator replays them.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letters.md
 
+      # After a boot, the metrics file is old until the timer has run.
       - alert: LogPipelineDeadLetterLimit
         expr: >-
           time() - log_dead_letters_last_discard_timestamp_seconds < 300
           or time() - log_dead_letters_last_run_timestamp_seconds > 600
+          unless on (cluster, instance) time() - node_boot_time_seconds < 300
+        keep_firing_for: 30s
         labels: {severity: critical, component: fluent_bit}
         annotations:
           summary: The dead-letter queue of {{ $labels.instance }} is full, or its limit is not enforced.
@@ -808,6 +827,7 @@ groups:
       - alert: CertificateNotReady
         expr: certmanager_certificate_ready_status{condition!="True"} == 1
         for: 1m
+        keep_firing_for: 30s
         labels: {severity: warning, component: certificates}
         annotations:
           summary: Certificate {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} is not ready.
@@ -822,6 +842,7 @@ groups:
           certmanager_certificate_expiration_timestamp_seconds == 0
           and on (cluster, namespace, exported_namespace, name) last_over_time(certmanager_certificate_expiration_timestamp_seconds[1h] offset 15m)
         for: 1m
+        keep_firing_for: 30s
         labels: {severity: critical, component: certificates}
         annotations:
           summary: Certificate {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} has no certificate in its Secret.
@@ -845,6 +866,7 @@ groups:
           or spire_agent_agent_svid_rotate{status!="OK"} > 0 unless spire_agent_agent_svid_rotate offset 2m)
           unless on (cluster, job, instance) security:target_unobserved:info
         for: 30s
+        keep_firing_for: 30s
         labels: {severity: critical, component: certificates}
         annotations:
           summary: >-
@@ -863,6 +885,7 @@ groups:
       - alert: CertificateExpiring
         expr: security:certificate_left:seconds < (14 * 86400)
         for: 30s
+        keep_firing_for: 30s
         labels: {severity: warning, component: certificates}
         annotations:
           summary: >-
@@ -876,6 +899,7 @@ groups:
       - alert: CertificateExpiring
         expr: security:certificate_left:seconds < (2 * 86400)
         for: 30s
+        keep_firing_for: 30s
         labels: {severity: critical, component: certificates}
         annotations:
           summary: >-
@@ -890,6 +914,7 @@ groups:
       - alert: CertificateAuthorityExpiring
         expr: security:ca_left:seconds < (90 * 86400)
         for: 30s
+        keep_firing_for: 30s
         labels: {severity: warning, component: certificates}
         annotations:
           summary: >-
@@ -904,6 +929,7 @@ groups:
       - alert: CertificateAuthorityExpiring
         expr: security:ca_left:seconds < (14 * 86400) or spire_server_manager_x509_ca_rotate_expiration - time() < 3600
         for: 30s
+        keep_firing_for: 30s
         labels: {severity: critical, component: certificates}
         annotations:
           summary: >-

@@ -31,7 +31,7 @@ argument_specs:
           name.
         type: str
       monitoring_rules_jobs:
-        description: Mapping from the job names in the rules to your own job names. Each name must be unique.
+        description: Mapping from the job names in the rules to your own job names. A value is one name or a list. Each name must be unique.
         type: dict
         default: {}
       monitoring_rules_labels:

@@ -102,11 +102,12 @@ __monitoring_rules_reload:
 # Jobs whose alerts must reach a receiver within two minutes.
 __monitoring_rules_jobs: >-
   {{ ['prometheus', 'alertmanager', 'vault', 'vault-health', 'fluent-bit', 'loki', 'loki-ready']
-  | difference(monitoring_rules_jobs) + monitoring_rules_jobs.values() | list }}
+  | difference(monitoring_rules_jobs) + monitoring_rules_jobs.values() | list | flatten }}
 # Vault jobs that another tool configures. The filter checks the labels in the jobs that this role writes.
 __monitoring_rules_cluster_jobs: >-
-  {{ [monitoring_rules_jobs.vault | default('vault'), monitoring_rules_jobs['vault-health'] | default('vault-health')]
-  | difference(__monitoring_rules_scrape_configs | map(attribute='job_name')) if __monitoring_rules_present and 'vault' in monitoring_rules_components else [] }}
+  {{ [monitoring_rules_jobs.vault | default('vault'), monitoring_rules_jobs['vault-health'] | default('vault-health')] | flatten
+  | difference(__monitoring_rules_scrape_configs | map(attribute='job_name'))
+  if __monitoring_rules_present and 'vault' in monitoring_rules_components else [] }}
 
 __monitoring_rules_manifest:
   apiVersion: monitoring.coreos.com/v1

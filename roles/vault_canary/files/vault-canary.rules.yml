@@ -35,6 +35,7 @@ groups:
           )
           and on () time() - max(timestamp(up)) < 70
         for: 2m
+        keep_firing_for: 30s
         labels:
           severity: critical
         annotations:

@@ -5,8 +5,16 @@
 groups:
   - name: vault-snapshot
     rules:
+      # The node that took the last snapshot may be down or replaced, so the rule includes its last value while any agent reports.
+      - record: security:vault_snapshot_success:timestamp_seconds
+        expr: >-
+          max by (cluster) (last_over_time(vault_snapshot_last_success_timestamp_seconds[26h]))
+          and on (cluster) (last_over_time(vault_snapshot_last_success_timestamp_seconds[10m])
+          or last_over_time(vault_snapshot_last_run_timestamp_seconds[10m]))
+        labels: {}
+
       - alert: VaultSnapshotStale
-        expr: time() - max by (cluster) (vault_snapshot_last_success_timestamp_seconds) > (26 * 3600)
+        expr: time() - security:vault_snapshot_success:timestamp_seconds > (26 * 3600)
         for: 10m
         labels:
           severity: critical
@@ -19,6 +27,7 @@ groups:
 
       - alert: VaultSnapshotFailed
         expr: vault_snapshot_last_run_result{result="failed"} == 1
+        keep_firing_for: 1m
         labels:
           severity: warning
         annotations:
@@ -32,6 +41,7 @@ groups:
         expr: >-
           vault_snapshot_destination_success == 0
           unless on (cluster, instance) vault_snapshot_last_run_result{result="failed"} == 1
+        keep_firing_for: 1m
         labels:
           severity: warning
         annotations:
@@ -43,6 +53,7 @@ groups:
 
       - alert: VaultSnapshotShrinking
         expr: vault_snapshot_last_run_result{result="flagged"} == 1
+        keep_firing_for: 1m
         labels:
           severity: critical
         annotations:
@@ -56,11 +67,12 @@ groups:
       # One cluster's snapshots must not hide that another cluster has none. A Prometheus that stores no samples must not fire the alert.
       - alert: VaultSnapshotMetricsMissing
         expr: >-
-          absent(vault_snapshot_last_success_timestamp_seconds) and on () time() - max(timestamp(up)) < 70
+          absent(security:vault_snapshot_success:timestamp_seconds) and on () time() - max(timestamp(up)) < 70
           or count by (cluster) (up{job=~"vault|vault-health"}) and on () count(count by (cluster) (up{job=~"vault|vault-health"})) > 1
-          unless on (cluster) vault_snapshot_last_success_timestamp_seconds
+          unless on (cluster) security:vault_snapshot_success:timestamp_seconds
           or time() - vault_snapshot_last_run_timestamp_seconds > (26 * 3600)
         for: 1h
+        keep_firing_for: 1m
         labels:
           severity: critical
         annotations:

@@ -14,26 +14,23 @@ tests:
       - {series: 'up{job="loki", instance="a"}', values: '1x12 _x60 1x12'}
     promql_expr_test:
       - eval_time: 2m
-        expr: >-
-          group by (alertname) (ALERTS{alertname=~"Watchdog|PrometheusNotIngesting|PrometheusDown|AlertmanagerDown|VaultDown|LogPipelineDown|LokiNotReady|MonitoringTargetVanished",
-          alertstate="firing"})
+        expr: &firing >-
+          group by (alertname) (ALERTS{alertstate="firing",
+          alertname=~"Watchdog|PrometheusNotIngesting|PrometheusDown|AlertmanagerDown|VaultDown|LogPipelineDown|LokiNotReady|MonitoringTargetVanished"})
         exp_samples:
           - {labels: '{alertname="Watchdog"}', value: 1}
       - eval_time: 3m30s
-        expr: >-
-          group by (alertname) (ALERTS{alertname=~"Watchdog|PrometheusNotIngesting|PrometheusDown|AlertmanagerDown|VaultDown|LogPipelineDown|LokiNotReady|MonitoringTargetVanished",
-          alertstate="firing"})
+        expr: *firing
         exp_samples:
           - {labels: '{alertname="PrometheusNotIngesting"}', value: 1}
       - eval_time: 14m
-        expr: >-
-          group by (alertname) (ALERTS{alertname=~"Watchdog|PrometheusNotIngesting|PrometheusDown|AlertmanagerDown|VaultDown|LogPipelineDown|LokiNotReady|MonitoringTargetVanished",
-          alertstate="firing"})
+        expr: *firing
         exp_samples:
           - {labels: '{alertname="Watchdog"}', value: 1}
       - eval_time: 14m
         expr: >-
-          group by (alertname) (count_over_time(ALERTS{alertname=~"Watchdog|PrometheusNotIngesting|PrometheusDown|AlertmanagerDown|VaultDown|LogPipelineDown|LokiNotReady|MonitoringTargetVanished",
+          group by (alertname) (count_over_time(ALERTS{
+          alertname=~"Watchdog|PrometheusNotIngesting|PrometheusDown|AlertmanagerDown|VaultDown|LogPipelineDown|LokiNotReady|MonitoringTargetVanished",
           alertstate="firing"}[1d]))
         exp_samples:
           - {labels: '{alertname="Watchdog"}', value: 1}
@@ -199,7 +196,59 @@ tests:
     promql_expr_test:
       - eval_time: 59m
         expr: group by (instance) (ALERTS{alertname="LogPipelineInputSilent", alertstate="firing"})
-      - eval_time: 61m
+      - eval_time: 62m
         expr: group by (instance) (ALERTS{alertname="LogPipelineInputSilent", alertstate="firing"})
         exp_samples:
           - {labels: '{instance="a"}', value: 1}
+
+  - name: A Vault without cluster_name keeps an outdated series without a name
+    interval: 10s
+    input_series:
+      - {series: 'up{job="vault", cluster="prod", instance="leader"}', values: '1x30'}
+      - {series: 'up{job="vault", cluster="prod", instance="sealed"}', values: '1x30'}
+      - {series: 'up{job="vault", cluster="prod", instance="restarted"}', values: '1x30'}
+      - {series: 'vault_core_unsealed{job="vault", cluster="prod", instance="leader"}', values: '0x30'}
+      - {series: 'vault_core_unsealed{job="vault", cluster="prod", instance="leader", exported_cluster="vault-cluster-1"}', values: '1x30'}
+      - {series: 'vault_core_unsealed{job="vault", cluster="prod", instance="sealed"}', values: '1x30'}
+      - {series: 'vault_core_unsealed{job="vault", cluster="prod", instance="sealed", exported_cluster="vault-cluster-1"}', values: '0x30'}
+      - {series: 'vault_core_unsealed{job="vault", cluster="prod", instance="restarted", exported_cluster="vault-cluster-1"}', values: '1x5 0 stale'}
+      - {series: 'vault_core_unsealed{job="vault", cluster="prod", instance="restarted"}', values: '_x7 1x25'}
+    promql_expr_test:
+      - eval_time: 5m
+        expr: group by (instance) (count_over_time(ALERTS{alertname="VaultSealed", alertstate="firing"}[1d]))
+        exp_samples:
+          - {labels: '{instance="sealed"}', value: 1}
+
+  - name: An old metrics file after a boot
+    interval: 10s
+    input_series:
+      - {series: 'log_dead_letters_last_run_timestamp_seconds{instance="booted"}', values: '-9000x20'}
+      - {series: 'log_dead_letters_last_run_timestamp_seconds{instance="running"}', values: '-9000x20'}
+      - {series: 'node_boot_time_seconds{instance="booted"}', values: '-30x20'}
+      - {series: 'node_boot_time_seconds{instance="running"}', values: '-90000x20'}
+    promql_expr_test:
+      - eval_time: 3m
+        expr: group by (instance) (count_over_time(ALERTS{alertname="LogPipelineDeadLetterLimit", alertstate="firing"}[1d]))
+        exp_samples:
+          - {labels: '{instance="running"}', value: 1}
+
+  - name: A silent input keeps its alert after a restart of Fluent Bit
+    interval: 1m
+    input_series:
+      - {series: 'fluentbit_input_records_total{job="fluent-bit", instance="a", name="tail.0"}', values: '0+60x40 2400x130 stale 0x20'}
+      - {series: 'fluentbit_input_records_total{job="fluent-bit", instance="a", name="tail.1"}', values: '0+60x171 stale 0+60x20'}
+    promql_expr_test:
+      - eval_time: 190m
+        expr: group by (name) (ALERTS{alertname="LogPipelineInputSilent", alertstate="firing"})
+        exp_samples:
+          - {labels: '{name="tail.0"}', value: 1}
+
+  - name: The job of Alertmanager also has the targets of a configuration reloader
+    interval: 10s
+    input_series:
+      - {series: 'up{job="alertmanager", instance="a:9093"}', values: '1x20'}
+      - {series: 'up{job="alertmanager", instance="a:8080"}', values: '1x20'}
+      - {series: 'alertmanager_cluster_members{job="alertmanager", instance="a:9093"}', values: '1x20'}
+    promql_expr_test:
+      - eval_time: 3m
+        expr: ALERTS{alertname="AlertmanagerClusterOutOfSync"}

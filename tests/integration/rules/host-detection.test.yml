@@ -202,3 +202,16 @@ tests:
                 removed, or node_exporter does not read the metrics directory.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-missing.md
               summary: Host detection on h exposes no metrics.
+
+  - name: An old metrics file after a boot
+    interval: 10s
+    input_series:
+      - {series: 'host_detection_last_run_timestamp_seconds{instance="booted"}', values: '-9000x20'}
+      - {series: 'host_detection_last_run_timestamp_seconds{instance="running"}', values: '-9000x20'}
+      - {series: 'node_boot_time_seconds{instance="booted"}', values: '-30x20'}
+      - {series: 'node_boot_time_seconds{instance="running"}', values: '-90000x20'}
+    promql_expr_test:
+      - eval_time: 3m
+        expr: group by (instance) (count_over_time(ALERTS{alertname="HostDetectionSilent", alertstate="firing"}[1d]))
+        exp_samples:
+          - {labels: '{instance="running"}', value: 1}

@@ -48,7 +48,7 @@ tests:
                 At its size limit, Fluent Bit drops the oldest records. At 16,384 waiting chunks, every output stops.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-queue-filling.md
               summary: The log queue of quiet is almost full.
-      - {eval_time: 200s, alertname: LogPipelineQueueFilling}
+      - {eval_time: 230s, alertname: LogPipelineQueueFilling}
 
   - name: 'LogPipelineDiskLow, LogPipelineDiskFull: fire for space and inodes; not for other hosts, or for large, tiny, read-only or boot file systems'
     interval: 10s
@@ -122,5 +122,5 @@ tests:
                 If the queue or the local file of Fluent Bit is on this file system, lines are being lost. Fluent Bit does not count these lines as dropped.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-full.md
               summary: The file system /data of f is full.
-      - {eval_time: 300s, alertname: LogPipelineDiskLow}
-      - {eval_time: 300s, alertname: LogPipelineDiskFull}
+      - {eval_time: 330s, alertname: LogPipelineDiskLow}
+      - {eval_time: 330s, alertname: LogPipelineDiskFull}

@@ -944,7 +944,7 @@ tests:
               description: Fluent Bit is running, but the output with the alias primary or secondary is missing.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
               summary: Fluent Bit on f does not ship every line to two backends.
-      - {eval_time: 610s, alertname: LogPipelineOutputMissing}
+      - {eval_time: 640s, alertname: LogPipelineOutputMissing}
 
   - name: 'LogPipelineRecordsDropped: fires if the queue is full, not for a restart; resolves five minutes after the last drop'
     interval: 10s
@@ -1133,7 +1133,7 @@ tests:
               description: Its renewal is overdue by 18m 10s. When the certificate expires, connections that use it fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate app/web is not renewed.
-      - {eval_time: 1200s, alertname: CertificateRenewalFailing}
+      - {eval_time: 1230s, alertname: CertificateRenewalFailing}
 
   - name: 'CertificateRenewalFailing: fires for a file with a quarter of its lifetime left, and resolves on renewal; ignores authorities'
     interval: 10s
@@ -1157,7 +1157,7 @@ tests:
               description: Only 23% of its lifetime is left. When the certificate expires, connections that use it fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate /etc/tls/server.pem on h is not renewed.
-      - {eval_time: 900s, alertname: CertificateRenewalFailing}
+      - {eval_time: 930s, alertname: CertificateRenewalFailing}
 
   - name: 'Certificates in Kubernetes Secrets: a missing renewal, and authorities detected by the name of the Secret or its key'
     interval: 10s
@@ -1306,7 +1306,7 @@ tests:
               description: The certificate should have been renewed by now. Seen by https on https://a.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate https://a expires in 12d 23h 59m 30s.
-      - {eval_time: 300s, alertname: CertificateExpiring}
+      - {eval_time: 330s, alertname: CertificateExpiring}
 
   - name: 'CertificateExpiring: reports an expired certificate'
     interval: 10s
@@ -1384,7 +1384,7 @@ tests:
               description: When this CA expires, every certificate that it signed becomes invalid. Seen by spire-server on s.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority example.org expires in 59m 10s.
-      - {eval_time: 300s, alertname: CertificateAuthorityExpiring}
+      - {eval_time: 330s, alertname: CertificateAuthorityExpiring}
 
   - name: Jobs and metrics with other names do not fire alerts
     interval: 10s
@@ -1432,7 +1432,7 @@ tests:
       - {eval_time: 9m, alertname: AlertmanagerDeliveryFailing}
       - {eval_time: 9m, alertname: AlertmanagerDown}
       - {eval_time: 9m, alertname: CertificateAuthorityExpiring}
-      - {eval_time: 9m, alertname: CertificateExpiring}
+      - {eval_time: 10m, alertname: CertificateExpiring}
       - {eval_time: 9m, alertname: CertificateRenewalFailing}
       - {eval_time: 9m, alertname: LogPipelineDown}
       - {eval_time: 9m, alertname: LogPipelineOutputMissing}
@@ -1637,7 +1637,7 @@ tests:
                 serve TLS.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-not-ready.md
               summary: Certificate app/new has no certificate in its Secret.
-      - {eval_time: 18m, alertname: CertificateNotReady}
+      - {eval_time: 19m, alertname: CertificateNotReady}
 
   - name: 'CertificateExpiring: keeps firing when the expired certificate makes the probe fail, until the certificate is renewed'
     interval: 1m
@@ -1658,7 +1658,7 @@ tests:
               description: The certificate should have been renewed by now. Seen by https on a.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate a has expired.
-      - {eval_time: 9m, alertname: CertificateExpiring}
+      - {eval_time: 10m, alertname: CertificateExpiring}
 
   - name: 'A healthy target in another namespace or cluster neither hides a fault nor causes an alert'
     interval: 1m

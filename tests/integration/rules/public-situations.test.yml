@@ -237,6 +237,7 @@ tests:
       - {series: 'up{job="alertmanager", instance="a", cluster="split"}', values: '1x3'}
       - {series: 'up{job="alertmanager", instance="b", cluster="split"}', values: '1x3'}
       - {series: 'alertmanager_cluster_members{job="alertmanager", instance="a", cluster="split"}', values: '2 1x2'}
+      - {series: 'alertmanager_cluster_members{job="alertmanager", instance="b", cluster="split"}', values: '2 1x2'}
       - {series: 'alertmanager_config_hash{job="alertmanager", instance="a", cluster="two-configs"}', values: '7x3'}
       - {series: 'alertmanager_config_hash{job="alertmanager", instance="b", cluster="two-configs"}', values: '7 8x2'}
       - {series: 'up{job="alertmanager", instance="a", cluster="peer-down"}', values: '1x3'}

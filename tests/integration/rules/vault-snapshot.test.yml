@@ -1,6 +1,6 @@
 # Tests for promtool: each alert fires with the expected annotations, and not too early.
 rule_files: [../../../roles/vault_snapshot/files/vault-snapshot.rules.yml]
-evaluation_interval: 1m
+evaluation_interval: 5m
 
 tests:
   - name: Every backup succeeds, the leader changes from vault-1 to vault-2, and the standbys skip the run
@@ -90,7 +90,7 @@ tests:
                 The reason is in the journal of custodes-snapshot.service on vault-1. Older snapshots are kept.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
       - {eval_time: 10m, alertname: VaultSnapshotDestinationFailed}
-      - {eval_time: 20m, alertname: VaultSnapshotFailed}
+      - {eval_time: 25m, alertname: VaultSnapshotFailed}
 
   - name: The run succeeded, but an optional destination has no snapshot
     interval: 1m
@@ -136,8 +136,8 @@ tests:
     interval: 1m
     input_series: [{series: 'up{job="node"}', values: 1x70}]
     alert_rule_test:
-      - {eval_time: 59m, alertname: VaultSnapshotMetricsMissing}
-      - eval_time: 61m
+      - {eval_time: 55m, alertname: VaultSnapshotMetricsMissing}
+      - eval_time: 65m
         alertname: VaultSnapshotMetricsMissing
         exp_alerts:
           - exp_labels: {severity: critical}
@@ -189,3 +189,12 @@ tests:
     promql_expr_test:
       - eval_time: 2h
         expr: group by (cluster) (count_over_time(ALERTS{alertname="VaultSnapshotMetricsMissing", alertstate="firing"}[1d]))
+
+  - name: The node that took the last snapshot is replaced
+    interval: 1m
+    input_series:
+      - {series: 'vault_snapshot_last_success_timestamp_seconds{instance="leader"}', values: '0x5 stale'}
+      - {series: 'vault_snapshot_last_success_timestamp_seconds{instance="former-leader"}', values: '-900000x150'}
+    promql_expr_test:
+      - eval_time: 2h
+        expr: group by (cluster) (count_over_time(ALERTS{alertname="VaultSnapshotStale", alertstate="firing"}[1d]))

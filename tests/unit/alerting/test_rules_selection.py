@@ -51,6 +51,11 @@ def test_jobs_are_renamed_in_every_matcher() -> None:
     assert "vault" not in jobs({"groups": [{"rules": list(alerts_by_name.values())}]})
 
 
+def test_one_job_can_have_several_names() -> None:
+    rules = index_alerts(select(SOURCE, ALL_COMPONENTS, {"vault": ["vault.prod", "vault-dr"]}, "a", {}))
+    assert rules["VaultDown"]["expr"].startswith('up{job=~"vault[.]prod|vault-dr"} == 0')
+
+
 def test_labels_are_added_to_alerts_but_not_to_recorded_series() -> None:
     rules = select(SOURCE, ALL_COMPONENTS, {}, "a", {"team": "security"})
     assert all(rule["labels"]["team"] == "security" for rule in index_alerts(rules).values())
@@ -66,6 +71,7 @@ def test_labels_are_added_to_alerts_but_not_to_recorded_series() -> None:
         ({"job_names": {"vaults": "x"}}, "Unknown job 'vaults'. Valid values: alertmanager"),
         ({"job_names": {"vault": 'x"} or up{job="y'}}, "is not a valid job name"),
         ({"job_names": {"vault": ""}}, "is not a valid job name"),
+        ({"job_names": {"vault": []}}, "is not a valid job name"),
         ({"job_names": {"vault": 7}}, "is not a valid job name"),
         (
             {"job_names": {"vault-health": "blackbox", "loki-ready": "blackbox"}},
@@ -78,6 +84,7 @@ def test_labels_are_added_to_alerts_but_not_to_recorded_series() -> None:
         ({"labels": {"x\n": "x"}}, "is not a valid label"),
         ({"labels": {"severity": "none"}}, "is not a valid label"),
         ({"labels": {"cluster": "prod"}}, "would replace the cluster of each target"),
+        ({"labels": {"namespace": "monitoring"}}, "is not a valid label"),
         ({"labels": {"tier": 1}}, "is not a string"),
     ],
 )
