@@ -56,7 +56,8 @@ def count_expected(
     reject_unknown("job", declared, jobs(source))
     configs = {config.get("job_name"): config for config in scrape_configs}
     counts = {}
-    for job, name in ((job, name) for job in sorted(jobs(source)) for name in get_names(job, job_names)):
+    jobs_by_name = {name: job for job in sorted(jobs(source)) for name in get_names(job, job_names)}
+    for name, job in jobs_by_name.items():
         if job in declared:
             if not str(declared[job]).isdecimal():
                 raise AlertingError(f"The expected number of targets for {job} is {declared[job]!r}, not 0 or more.")
