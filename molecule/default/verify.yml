@@ -15,6 +15,9 @@
 - name: Verify that the timer takes a snapshot on the leader only
   ansible.builtin.import_playbook: verify/nightly_snapshot.yml
 
+- name: Verify that the canary runs beside the snapshot agent
+  ansible.builtin.import_playbook: verify/canary.yml
+
 - name: Delete all data, and recover the cluster from that snapshot
   ansible.builtin.import_playbook: verify/total_loss.yml
 
