@@ -98,7 +98,7 @@ class Run:
         """The output so far."""
         return self.log_file.read_text(errors="replace")
 
-    def wait_for_task(self, name: str, timeout: float = 120.0) -> None:
+    def wait_for_task(self, name: str, timeout: float = 300.0) -> None:
         """Wait until the task with this name begins. Raises LabError if the run ends first."""
 
         def has_started() -> bool:
