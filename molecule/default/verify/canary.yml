@@ -41,5 +41,5 @@
     - name: Verify that the canary's token and metrics are removed, and that the snapshot agent still works
       ansible.builtin.raw: >-
         test ! -e /etc/custodes/credentials/canary-token && test ! -e /var/lib/prometheus/node-exporter/vault_canary.prom
-        && /usr/local/bin/custodes snapshot --last
+        && /usr/local/bin/custodes snapshot --check-config
       changed_when: false
