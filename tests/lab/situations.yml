@@ -144,7 +144,7 @@ situations:
   - alert: HostClockNotSynchronized
     fault: No time server answers
     near_miss: The time server is unreachable for 30 s
-    measured: 621
+    measured: 624
     budget: 660
     job: node
     series:
@@ -154,7 +154,7 @@ situations:
   - alert: FilesystemFillingUp
     fault: A disk will be full in one hour
     near_miss: One large file is written
-    measured: 781
+    measured: 784
     threshold: time until the disk is full
     budget: 900
     job: node
@@ -322,6 +322,7 @@ situations:
   - alert: LogPipelineInputSilent
     fault: A busy input stops
     near_miss: A quiet input gets one burst of lines
+    measured: 3666
     threshold: scrapes with new records in the hour before the silence
     budget: 3720
     job: fluent-bit
@@ -362,6 +363,7 @@ situations:
   - alert: LogPipelineRetrying
     fault: A backend keeps refusing some records
     near_miss: It refuses one request
+    measured: 1825
     budget: 1920
     job: fluent-bit
     series:
@@ -477,7 +479,7 @@ situations:
   - alert: VaultSnapshotStale
     fault: The last snapshot is 26 hours old
     near_miss: It is 25 hours old
-    measured: 616
+    measured: 619
     threshold: age
     budget: 660
     job: node
@@ -513,6 +515,7 @@ situations:
   - alert: VaultSnapshotMetricsMissing
     fault: The timer has not run for 26 hours
     near_miss: It ran 25 hours ago
+    measured: 3619
     threshold: age
     budget: 3660
     job: node
@@ -532,7 +535,7 @@ situations:
   - alert: HostDetectionMissing
     fault: The metrics file is removed
     near_miss: It is missing for 30 s
-    measured: 916
+    measured: 919
     budget: 960
     job: node
     series:
@@ -541,7 +544,7 @@ situations:
   - alert: HostDetectionFailed
     fault: Scans keep failing
     near_miss: The next scan succeeds
-    measured: 616
+    measured: 619
     budget: 660
     job: node
     series:
@@ -559,7 +562,7 @@ situations:
   - alert: HostDetectionBlindSpots
     fault: Scans cannot read a location
     near_miss: The next scan can read it
-    measured: 916
+    measured: 929
     threshold: locations
     budget: 960
     job: node
@@ -613,7 +616,7 @@ situations:
   - alert: VaultCanarySilent
     fault: The canary stops running
     near_miss: One run is skipped
-    measured: 318
+    measured: 311
     threshold: seconds since the last run
     budget: 360
     job: node
