@@ -19,12 +19,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import THRESHOLD
 from lab.debian import debian_program
 from lab.processes import Server
-from lab.situations import HISTORY, SITUATIONS, STEP, Situation, read_rules
+from lab.situations import HISTORY, RULE_FILES, SITUATIONS, STEP, Situation, read_rules
 
 ROOT = Path(__file__).resolve().parents[2]
 ALL_RULES = read_rules()
 EXPORTERS = ("node", "cert-manager", "x509-certificate-exporter", "fluent-bit")
-RULES = sorted((ROOT / "roles").glob("*/files/*.rules.yml"))
 TESTS = sorted(Path(__file__).with_name("rules").glob("*.test.yml"))
 
 
@@ -41,7 +40,7 @@ def run(*command: str) -> None:
 
 
 def test_there_are_rules_and_tests() -> None:
-    assert RULES
+    assert RULE_FILES
     assert TESTS
 
 
@@ -131,7 +130,7 @@ def test_each_alert_has_a_situation_with_its_budget_and_threshold() -> None:
         assert len(set(THRESHOLD.findall(rule["expr"]))) == bool(situation.threshold), situation
 
 
-@pytest.mark.parametrize("file", RULES, ids=lambda path: path.name)
+@pytest.mark.parametrize("file", RULE_FILES, ids=lambda path: path.name)
 def test_each_alert_links_to_its_runbook(file: Path) -> None:
     alerts = [
         rule for group in yaml.safe_load(file.read_text())["groups"] for rule in group["rules"] if "alert" in rule
@@ -148,7 +147,7 @@ def test_each_alert_links_to_its_runbook(file: Path) -> None:
 
 
 def test_each_runbook_of_an_alert_belongs_to_an_existing_alert() -> None:
-    rules_text = "".join(file.read_text() for file in RULES)
+    rules_text = "".join(file.read_text() for file in RULE_FILES)
     pages = sorted((ROOT / "docs" / "runbooks" / "alerts").glob("*.md"))
     assert pages
     for page in pages:

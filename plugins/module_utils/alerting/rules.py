@@ -75,9 +75,10 @@ def select(
     """
     reject_unknown("component", enabled_components, components(source))
     reject_unknown("job", job_names, jobs(source))
-    for name in (name for job in job_names for name in get_names(job, job_names) or [[]]):
-        if not isinstance(name, str) or not _JOB_NAME.match(name):
-            raise AlertingError(f"{name!r} is not a valid job name for rules: use letters, digits and _.:/-")
+    for job, value in job_names.items():
+        names = get_names(job, job_names)
+        if not names or not all(isinstance(name, str) and _JOB_NAME.match(name) for name in names):
+            raise AlertingError(f"{value!r} is not a valid job name for rules: use letters, digits and _.:/-")
     _reject_duplicate_jobs(jobs(source), job_names)
     check_labels(labels)
 
@@ -109,8 +110,8 @@ def check_labels(labels: Mapping[str, Any]) -> None:
 def _customize_rule(
     rule: Mapping[str, Any], job_names: Mapping[str, str], prometheus: str, labels: Mapping[str, str]
 ) -> dict[str, Any]:
-    heartbeat = {"prometheus": prometheus} if rule.get("alert") in _ABOUT_THIS_SERVER else {}
-    extra_labels = {**labels, **heartbeat} if "alert" in rule else {}
+    server = {"prometheus": prometheus} if rule.get("alert") in _ABOUT_THIS_SERVER else {}
+    extra_labels = {**labels, **server} if "alert" in rule else {}
     return {**rule, "expr": _rename_jobs(rule["expr"], job_names), "labels": {**rule["labels"], **extra_labels}}
 
 
