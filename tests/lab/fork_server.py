@@ -25,6 +25,7 @@ from contextlib import suppress
 from functools import cache
 from multiprocessing.connection import Connection
 from pathlib import Path
+from types import ModuleType
 from typing import NoReturn
 
 from .processes import LabError, die_with_parent, spawn, tail
@@ -86,7 +87,10 @@ def _load_ansible() -> None:
     from ansible import cli
     from ansible.plugins import loader
 
+    from . import ansible_caches
+
     importlib.import_module("ansible.cli.playbook")
+    ansible_caches.install()
     loader.init_plugin_loader()
     cli.init_plugin_loader = lambda _paths: None
     for plugins, names in (
@@ -101,25 +105,25 @@ def _load_ansible() -> None:
         for name in names.split():
             plugins.get(name, class_only=True)
             plugins.get(f"ansible.builtin.{name}", class_only=True)
-    for name in ("bool", "from_json", "difference", "urlsplit", f"{_COLLECTION}.resolved"):
+    for name in ("bool", "from_json", "difference", "urlsplit"):
         loader.filter_loader.get(name)
+    for module in _import_package("filter"):
+        for name in module.FilterModule().filters():
+            loader.filter_loader.get(f"{_COLLECTION}.{name}")
+    _import_package("action")
     loader.test_loader.get("failed")
     for kind in ("become", "callback", "connection", "shell"):
         list(getattr(loader, f"{kind}_loader").all(class_only=True))
     if os.environ.get("LAB_LOCAL_MODULES"):
-        _import_module_utils()
+        # The modules run in forks too.
+        _import_package("module_utils")
 
 
-def _import_module_utils() -> None:
-    """Import what the modules import, because they run in forks too."""
-    from ansible.utils.collection_loader._collection_finder import _AnsibleCollectionPkgLoaderBase
-
-    from .callback_plugins.forks import load_bytecode
-
-    _AnsibleCollectionPkgLoaderBase.get_code = load_bytecode
-    package = importlib.import_module(f"ansible_collections.{_COLLECTION}.plugins.module_utils")
-    for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
-        importlib.import_module(module.name)
+def _import_package(name: str) -> list[ModuleType]:
+    """Import and return all Python modules in a directory of plugins/."""
+    package = importlib.import_module(f"ansible_collections.{_COLLECTION}.plugins.{name}")
+    modules = pkgutil.walk_packages(package.__path__, f"{package.__name__}.")
+    return [importlib.import_module(module.name) for module in modules]
 
 
 def _run_playbook(connection: Connection, log: int) -> NoReturn:

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from ansiblelint.__main__ import _run_cli_entrypoint
-from lab.callback_plugins.forks import share_tagged_strings
+from lab.ansible_caches import share_strings
 from lab.fork_server import ForkedProcess
 
 _run = subprocess.run
@@ -31,6 +31,6 @@ def _run_syntax_check_in_fork(command: Any, **options: Any) -> Any:
 
 if __name__ == "__main__":
     subprocess.run = _run_syntax_check_in_fork  # type: ignore[assignment]
-    share_tagged_strings()
+    share_strings()
     sys.argv[0] = "ansible-lint"
     _run_cli_entrypoint()

@@ -10,30 +10,22 @@ so they run an unmodified Ansible.
 
 from __future__ import annotations
 
-import ast
 import gc
-import hashlib
-import marshal
 import os
-import sys
-from collections.abc import Callable
-from contextlib import suppress
-from importlib.machinery import SourceFileLoader
-from pathlib import Path
-from types import CodeType
+import threading
+from collections import deque
+from types import SimpleNamespace
 from typing import Any
 
 from ansible._internal._task import TaskContext
-from ansible._internal._templating._jinja_bits import AnsibleEnvironment, _TemplateCompileContext
 from ansible.errors import AnsibleError
 from ansible.executor import module_common
-from ansible.executor.process.worker import WorkerProcess
+from ansible.executor.process import worker as workers
 from ansible.executor.task_executor import TaskExecutor
 from ansible.executor.task_result import _RawTaskResult
-from ansible.module_utils._internal._datatag import _AnsibleTaggedStr
-from ansible.module_utils.common.text.converters import to_bytes
+from ansible.plugins import strategy
 from ansible.plugins.callback import CallbackBase
-from ansible.utils.collection_loader._collection_finder import _AnsibleCollectionPkgLoaderBase
+from lab import ansible_caches
 
 DOCUMENTATION = """
 name: forks
@@ -41,7 +33,7 @@ type: aggregate
 short_description: Reduce the CPU time of forks
 description:
   - Runs skipped tasks, and tasks that only evaluate variables, in the ansible-playbook process. It reports nothing.
-  - Caches compiled templates, and the imports of each file in a module's payload, in the virtual environment.
+  - Installs the caches of tests/lab/ansible_caches.py.
   - With C(LAB_LOCAL_MODULES), the payload of a module omits its module_utils. The module then runs from the checkout.
 requirements:
   - Enable it in C(ANSIBLE_CALLBACKS_ENABLED).
@@ -51,21 +43,15 @@ _VARIABLE_ACTIONS = {
     f"ansible.builtin.{name}"
     for name in ("assert", "debug", "fail", "include_role", "include_tasks", "set_fact", "validate_argument_spec")
 }
-_fork_worker = WorkerProcess.start
-_compile_module = _AnsibleCollectionPkgLoaderBase.get_code
-_parse_module = module_common._compile_module_ast
-_compile_jinja = AnsibleEnvironment.compile
-_CACHE = Path(sys.prefix, "zip-bytecode")
-_SYNTAX_OPTIONS = (
-    *(f"{kind}_{end}_string" for kind in ("block", "variable", "comment") for end in ("start", "end")),
-    *("line_statement_prefix", "line_comment_prefix", "trim_blocks", "lstrip_blocks"),
-    *("newline_sequence", "keep_trailing_newline"),
-)
+_fork_worker = workers.WorkerProcess.start
+_create_queue = workers.WorkerQueue
+_result_arrived = threading.Event()
 
 
 def _start_worker(worker: Any) -> None:
     """Run the worker's task in this process if it neither waits nor touches a host. Otherwise, fork."""
     if not _only_evaluates_variables(worker._task, worker._task_vars):
+        worker.worker_queue = _create_queue(ctx=workers.multiprocessing_context)
         _fork_worker(worker)
         return
     # The executor modifies its arguments, and Ansible uses the same task for the next host.
@@ -91,48 +77,18 @@ def _only_evaluates_variables(task: Any, variables: dict[str, Any]) -> bool:
         return False  # The fork reports the error.
 
 
-def load_bytecode(loader: Any, name: str) -> CodeType | None:
-    """Return the code of a collection's Python module from __pycache__, which Ansible's own loader ignores."""
-    path = loader._source_code_path
-    code: CodeType | None = SourceFileLoader(name, path).get_code(name) if path else _compile_module(loader, name)
-    return code
+class _Results(deque[Any]):
+    """The results that the strategy has not processed yet."""
+
+    def append(self, result: Any) -> None:
+        super().append(result)
+        _result_arrived.set()
 
 
-def share_tagged_strings() -> None:
-    """Make deepcopy share Ansible's strings. They are immutable, and copying them takes most of a role's load time."""
-    _AnsibleTaggedStr.__deepcopy__ = lambda text, _memo: text
-
-
-def _cached(key: object, compute: Callable[[], Any]) -> Any:
-    """Return the result of `compute`, from a file if any process has computed it for this key before."""
-    file = _CACHE / hashlib.sha256(ascii(key).encode()).hexdigest()
-    with suppress(OSError, EOFError, ValueError):
-        return marshal.loads(file.read_bytes())  # noqa: S302 - the owner of this directory can change Ansible too
-    result = compute()
-    with suppress(OSError):
-        unfinished = file.with_suffix(f".{os.getpid()}")
-        unfinished.write_bytes(marshal.dumps(result))
-        unfinished.replace(file)
-    return result
-
-
-def _compile_template(environment: Any, source: Any, *arguments: Any, **options: Any) -> Any:
-    """Compile the text of a template or the syntax tree of an expression, which Ansible does at every use."""
-    context = _TemplateCompileContext.current(optional=True)
-    syntax = [getattr(environment, name) for name in _SYNTAX_OPTIONS]
-    key = (source, arguments, options, syntax, context and context.escape_backslashes)
-    return _cached(key, lambda: _compile_jinja(environment, source, *arguments, **options))
-
-
-def _parse_imports(name: str, source: bytes) -> ast.Module:
-    """Return a syntax tree with only the imports of a file. Ansible treats a nested import as optional."""
-
-    def list_imports() -> str:
-        tree = _parse_module(name, source)
-        imports = [node for node in ast.walk(tree) if isinstance(node, (ast.Import, ast.ImportFrom))]
-        return "\n".join(("" if node in tree.body else "if True: ") + ast.unparse(node) for node in imports)
-
-    return ast.parse(str(_cached(hashlib.sha256(to_bytes(source)).hexdigest(), list_imports)))
+def _sleep(seconds: float) -> None:
+    """Wait for the next result. Ansible polls for it, and polls for a free worker 10,000 times per second."""
+    _result_arrived.wait(0.005 if seconds < 0.001 else 0.2)
+    _result_arrived.clear()
 
 
 def _only_module(name: str, _qualified_name: str, source: bytes, *_archive: Any) -> Any:
@@ -150,12 +106,12 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
 
     def v2_playbook_on_start(self, playbook: Any) -> None:
         """Prepare this process for its forks."""
-        WorkerProcess.start = _start_worker
-        _AnsibleCollectionPkgLoaderBase.get_code = load_bytecode
+        ansible_caches.install()
+        workers.WorkerProcess.start = _start_worker
+        # Only a fork needs this queue, for the answer to a prompt.
+        workers.WorkerQueue = lambda ctx: None  # noqa: ARG005
+        strategy.deque, strategy.time = _Results, SimpleNamespace(sleep=_sleep)
         if os.environ.get("LAB_LOCAL_MODULES"):
             module_common.recursive_finder = _only_module
-        module_common._compile_module_ast = _parse_imports
-        AnsibleEnvironment.compile = _compile_template
-        share_tagged_strings()
         # A garbage collection in a fork would copy every memory page that contains an object.
         gc.freeze()
