@@ -145,19 +145,18 @@ PORT_RANGES = {
 }
 """Number of the first port range of each layer, see `lab.processes`. The other layers use range 10."""
 
-# There are more lanes than cores, because a lane mostly waits for servers and hosts. Layers that need only CPU time run
-# with nice, see `LOW_PRIORITY`. With empty caches, the last lane builds three servers. Benchmarks are not included:
-# `make bench` needs an idle machine.
+# There are more lanes than cores, because a lane often waits for servers and hosts. Even more lanes would be slower:
+# idle servers use CPU time for as long as their test runs. Layers that need only CPU time run with nice, see
+# `LOW_PRIORITY`. With empty caches, the last two lanes build the servers. Benchmarks are not included: `make bench`
+# needs an idle machine.
 LANES: list[list[str]] = [
     ["openbao", "integration"],
-    ["drills"],
-    ["molecule"],
-    ["molecule-alerts"],
-    ["molecule-vault"],
-    ["vault", "integration-vault"],
-    ["unit-all"],
+    ["molecule-alerts", "drills"],
+    ["molecule-vault", "molecule"],
+    ["unit-all", "integration-vault"],
     ["lint"],
     ["sanity"],
+    ["vault"],
     ["loki", "step-ca", "alertmanager"],
 ]
 LOW_PRIORITY = {"lint", "sanity"}

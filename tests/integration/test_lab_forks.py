@@ -5,10 +5,13 @@
 
 from __future__ import annotations
 
+import ast
 import re
 from pathlib import Path
 
-from lab.playbook import FORKED_MODULES, Playbook
+from ansible.executor.module_common import ModuleDepFinder
+from lab import ansible_caches
+from lab.playbook import FORKED_MODULES, ROOT, Playbook
 
 PLAY = """
 - hosts: all
@@ -38,6 +41,11 @@ PLAY = """
     - ansible.builtin.debug: {msg: "{{ lookup('ansible.builtin.env', 'HOME') }} {{ '\\\\n' }}"}
     - ansible.builtin.debug: {msg: "#jinja2:variable_start_string:'[%',variable_end_string:'%]'\\n{{ own }} [% own %]"}
     - ansible.builtin.debug: {msg: "{{ own }} [% own %]"}
+    - ansible.builtin.debug: {msg: "{{ 1 + }}"}
+      loop: [first, second]
+      ignore_errors: true
+    - ansible.builtin.debug: {msg: "{{ lookup('ansible.builtin.template', item ~ '/main.j2') }}"}
+      loop: [first, second]
     - ansible.builtin.debug: {msg: "process {{ lookup('ansible.builtin.pipe', 'echo $PPID') }}"}
 """
 
@@ -45,6 +53,11 @@ PLAY = """
 def test_output_is_the_same_without_a_fork(tmp_path: Path) -> None:
     play = tmp_path / "play.yml"
     play.write_text(PLAY)
+    for name in ("first", "second"):
+        # The same template includes a different file in each directory.
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "main.j2").write_text("{% include 'part.j2' %}")
+        (tmp_path / name / "part.j2").write_text(f"part of {name}")
     outputs, forked = [], []
     # The last run uses the same server as the run before it, and finds all templates in the cache.
     for environment in ({}, FORKED_MODULES, FORKED_MODULES):
@@ -56,3 +69,16 @@ def test_output_is_the_same_without_a_fork(tmp_path: Path) -> None:
         outputs.append(finished.output.replace(f"process {pid}", "process"))
     assert forked == [True, False, False]
     assert outputs[0] == outputs[1] == outputs[2]
+    assert "part of second" in outputs[0]
+
+
+def test_ansible_finds_the_same_imports_in_the_cache() -> None:
+    files = [*ROOT.glob("plugins/modules/*.py"), *ROOT.glob("plugins/module_utils/**/*.py")]
+    assert files
+    for file in files:
+        name = ".".join(("ansible_collections.custodes.security_dr", *file.relative_to(ROOT).with_suffix("").parts))
+        source = file.read_bytes()
+        original, cached = (
+            ModuleDepFinder(name, tree) for tree in (ast.parse(source), ansible_caches.parse_imports(name, source))
+        )
+        assert (cached.submodules, cached.optional_imports) == (original.submodules, original.optional_imports), file

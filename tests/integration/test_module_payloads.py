@@ -3,7 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test that the payload that ansible-playbook builds for each module contains all of its imports.
 
-Most other tests run modules from the checkout, where every import works.
+Most other tests run modules from the checkout, where every import works. test_lab_forks.py proves that
+`FEWER_FORKS` does not change which files a payload contains.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from pathlib import Path
 
 import ansible_collections.custodes.security_dr as collection
 from integration.run_ansible import Ansible, task
+from lab.playbook import FEWER_FORKS
 from unit.planted_secrets import SECRET, plant_everywhere, read_spec
 
 PLUGINS = Path(next(iter(collection.__path__))) / "plugins"
@@ -34,7 +36,7 @@ def test_every_module_starts_and_rejects_unknown_options(ansible: Ansible) -> No
     for name in MODULES:
         options = plant_everywhere(read_spec(name), str(ansible.home))
         tasks.append(task(name)._replace(options={**options, "no_such_option": SECRET}))
-    results = ansible.run_by_playbook(tasks, typed_failures=False)
+    results = ansible.run_by_playbook(tasks, env=FEWER_FORKS, typed_failures=False)
     for name, result in zip(MODULES, results, strict=True):
         assert result["failed"] is True, name
         # This message comes from argument validation. A missing import would cause a traceback before that.

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 from lab import Lab, archives
-from lab.playbook import make_origin
+from lab.playbook import FORKED_MODULES, make_origin
 
 pytestmark = pytest.mark.both_products
 
@@ -33,6 +33,7 @@ def test_failed_restore_of_a_live_cluster_is_reported_and_can_be_repeated(lab: L
         vault_recovery_key_shares=list(origin.keys),
         vault_recovery_redundancy_timeout=0,
     )
+    playbook.env = FORKED_MODULES
 
     failed = playbook.run(vault_recovery_snapshot=str(forged))
     assert failed.rc == 2, failed.output

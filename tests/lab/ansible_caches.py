@@ -50,7 +50,7 @@ _found_plugins: dict[object, Any] = {}
 def install() -> None:
     """Install the caches in this process, once."""
     _AnsibleCollectionPkgLoaderBase.get_code = _load_bytecode
-    module_common._compile_module_ast = _parse_imports
+    module_common._compile_module_ast = parse_imports
     AnsibleEnvironment.compile = _compile_template
     TemplateEngine._compile_template = _share_between_engines(TemplateEngine._compile_template)
     TemplateEngine._compile_expression = _share_between_engines(TemplateEngine._compile_expression)
@@ -154,7 +154,7 @@ def _compile_template(environment: Any, source: Any, *arguments: Any, **options:
     return _cached(key, lambda: _compile_jinja(environment, source, *arguments, **options))
 
 
-def _parse_imports(name: str, source: bytes) -> ast.Module:
+def parse_imports(name: str, source: bytes) -> ast.Module:
     """Return a syntax tree with only the imports of a file. Ansible treats a nested import as optional."""
 
     def list_imports() -> str:
