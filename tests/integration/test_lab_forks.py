@@ -41,6 +41,7 @@ PLAY = """
     - ansible.builtin.debug: {msg: "{{ lookup('ansible.builtin.env', 'HOME') }} {{ '\\\\n' }}"}
     - ansible.builtin.debug: {msg: "#jinja2:variable_start_string:'[%',variable_end_string:'%]'\\n{{ own }} [% own %]"}
     - ansible.builtin.debug: {msg: "{{ own }} [% own %]"}
+    - ansible.builtin.pause: {prompt: Continue}
     - ansible.builtin.debug: {msg: "{{ 1 + }}"}
       loop: [first, second]
       ignore_errors: true

@@ -20,7 +20,7 @@ from typing import Any
 from ansible._internal._task import TaskContext
 from ansible.errors import AnsibleError
 from ansible.executor import module_common
-from ansible.executor.process import worker as workers
+from ansible.executor.process.worker import WorkerProcess
 from ansible.executor.task_executor import TaskExecutor
 from ansible.executor.task_result import _RawTaskResult
 from ansible.plugins import strategy
@@ -43,15 +43,13 @@ _VARIABLE_ACTIONS = {
     f"ansible.builtin.{name}"
     for name in ("assert", "debug", "fail", "include_role", "include_tasks", "set_fact", "validate_argument_spec")
 }
-_fork_worker = workers.WorkerProcess.start
-_create_queue = workers.WorkerQueue
+_fork_worker = WorkerProcess.start
 _result_arrived = threading.Event()
 
 
 def _start_worker(worker: Any) -> None:
     """Run the worker's task in this process if it neither waits nor touches a host. Otherwise, fork."""
     if not _only_evaluates_variables(worker._task, worker._task_vars):
-        worker.worker_queue = _create_queue(ctx=workers.multiprocessing_context)
         _fork_worker(worker)
         return
     # The executor modifies its arguments, and Ansible uses the same task for the next host.
@@ -107,9 +105,7 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
     def v2_playbook_on_start(self, playbook: Any) -> None:
         """Prepare this process for its forks."""
         ansible_caches.install()
-        workers.WorkerProcess.start = _start_worker
-        # Only a fork needs this queue, for the answer to a prompt.
-        workers.WorkerQueue = lambda ctx: None  # noqa: ARG005
+        WorkerProcess.start = _start_worker
         strategy.deque, strategy.time = _Results, SimpleNamespace(sleep=_sleep)
         if os.environ.get("LAB_LOCAL_MODULES"):
             module_common.recursive_finder = _only_module
