@@ -107,7 +107,7 @@ def _list_parents(path: str) -> Iterator[str]:
 def _find_imports(code: bytes, package: tuple[str, ...]) -> set[tuple[str, ...]]:
     """Return a file's relative imports, including those inside functions. Some of the names may not be modules."""
     imports: set[tuple[str, ...]] = set()
-    for node in ast.walk(ast.parse(code)):
+    for node in _walk_statements(ast.parse(code)):
         if isinstance(node, ast.ImportFrom) and node.level:
             base = package[: len(package) - node.level + 1] + tuple(
                 (node.module or "").split(".") if node.module else ()
@@ -143,6 +143,14 @@ def build_for_pod(interpreter: str) -> bytes:
     """
     files = {"__main__.py": _POD_MAIN.encode(), f"{PACKAGE}.zip": _pack(_package_sources(read_package_file, pod))}
     return _pack(files, _make_shebang(interpreter), zipfile.ZIP_DEFLATED)
+
+
+def _walk_statements(node: ast.AST) -> Iterator[ast.AST]:
+    """Yield the node and all nested statements. Unlike ast.walk, skip the expressions, which cannot hold an import."""
+    yield node
+    for field in ("body", "orelse", "finalbody", "handlers", "cases"):
+        for child in getattr(node, field, ()):
+            yield from _walk_statements(child)
 
 
 def _make_shebang(interpreter: str) -> bytes:

@@ -122,6 +122,28 @@ def test_imports_in_functions_are_included_and_non_modules_are_ignored() -> None
     assert sources["deep/er/__init__.py"] == b"# real\n"
 
 
+@pytest.mark.parametrize(
+    "template",
+    [
+        "class A:\n async def run(self):\n  with a: {}",
+        "if a: pass\nelif b: pass\nelse: {}",
+        "for a in b: pass\nelse: {}",
+        "try: pass\nexcept OSError: {}",
+        "try: pass\nfinally: {}",
+        "match a:\n case 1: {}",
+    ],
+)
+def test_imports_in_nested_blocks_are_included(template: str) -> None:
+    files = {"agent/cli.py": template.format("from .config import load").encode(), "agent/config.py": b""}
+
+    def read(path: str) -> bytes:
+        if path not in files:
+            raise OSError(path)
+        return files[path]
+
+    assert "agent/config.py" in zipapp.collect_sources(read)
+
+
 @pytest.mark.slow
 def test_runs_isolated_from_an_empty_directory(content: bytes, tmp_path: Path) -> None:
     agent = tmp_path / "bin" / "custodes"
