@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
+from functools import lru_cache
 from itertools import groupby
 from typing import NamedTuple, Optional
 
@@ -44,6 +45,7 @@ class _Item(NamedTuple):
     high: Optional[int]
 
 
+@lru_cache(maxsize=1024)
 def translate(regex: str) -> Pattern:
     """Return the Lua pattern. Raises LogsError with the reason, which never quotes the expression."""
     if not regex.isascii():
