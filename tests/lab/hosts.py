@@ -19,6 +19,7 @@ import sys
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import Any
@@ -61,6 +62,13 @@ _BUILD_VENV = """
 python3 -m venv /opt/custodes/venv
 /opt/custodes/venv/bin/pip install --quiet --no-index /wheels/*.whl
 tar -C / -cf /out/venv.tar opt/custodes/venv
+"""
+# The host waits by itself, because each `podman exec` takes 0.1 s of CPU time.
+_FINISH_BOOT = """
+until [ -S /run/dbus/system_bus_socket ]; do sleep 0.1; done
+systemctl is-system-running --wait
+# Outside of containers, systemd does this itself. Without it, the credentials directory of a unit is empty.
+mount --make-rshared /
 """
 _FILES = {
     f"etc/sudoers.d/{USER}": f"{USER} ALL=(ALL) NOPASSWD: ALL\n",
@@ -142,10 +150,8 @@ class Hosts:
         for name in self._names:
             self.hosts.append(self._create(name, image))
         for host in self.hosts:
-            wait_for(f"systemd has started {host.name}", lambda host=host: _is_up(host), 180)  # type: ignore[misc]
-            wait_for(f"{host.name} answers ssh", lambda host=host: _answers(host.address, 22))  # type: ignore[misc]
-            # Outside of containers, systemd does this itself. Without it, the credentials directory of a unit is empty.
-            podman("exec", host.container, "mount", "--make-rshared", "/")
+            wait_for(f"systemd has started {host.name}", partial(_finish_boot, host), 180)
+            wait_for(f"{host.name} answers ssh", partial(_answers, host.address, 22))
 
     def stop(self) -> None:
         """Remove the hosts and their network."""
@@ -174,6 +180,11 @@ class Hosts:
 
     def _create(self, name: str, image: str) -> Host:
         volumes = [f"--volume={source}:{target}:ro" for source, target in self._mounts.items()]
+        # Hosts share their bytecode, so that a new host does not compile every module again. Benchmarks start cold.
+        if not os.environ.get("LAB_PLAIN_PYTHON"):
+            bytecode = cache_directory() / "host-bytecode"
+            bytecode.mkdir(exist_ok=True)
+            volumes.append(f"--volume={bytecode}:/var/cache/lab-bytecode")
         # Without SYS_ADMIN, systemd starts units without their sandbox.
         # Without SYS_PTRACE, root cannot see the programs of other processes, unlike on a real host.
         rights = ["--systemd=always", "--cap-add=SYS_ADMIN,SYS_PTRACE", "--security-opt=seccomp=unconfined"]
@@ -329,12 +340,13 @@ def _started(pid: int) -> str:
         return ""
 
 
-def _is_up(host: Host) -> bool:
-    """Return whether systemd has started all units."""
+def _finish_boot(host: Host) -> bool:
+    """Wait for the end of the boot, and share the mounts. Return whether systemd has started all units."""
     try:
-        return podman("exec", host.container, "systemctl", "is-system-running").strip() == "running"
+        podman("exec", host.container, "timeout", "60", "sh", "-ec", _FINISH_BOOT)
     except LabError:
         return False
+    return True
 
 
 def _answers(address: str, port: int) -> bool:
