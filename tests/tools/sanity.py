@@ -35,6 +35,29 @@ arguments = [argument for argument in sys.argv[1:] if argument not in ("--no-set
 sys.exit(subprocess.call([sys.executable, "-m", "pip", "install", *arguments], env=environment))
 '''
 
+COMPILE_ONCE = '''"""Compile each source once. The import test loads module_utils again for each file it checks."""
+import builtins
+import os
+
+_compile = builtins.compile
+_compiled = {}
+
+
+def _compile_once(*arguments, **options):
+    # Only Ansible's collection loader calls it this way. The test makes warnings errors, so they are never kept.
+    if arguments or options.get("flags") != 0 or not isinstance(options.get("source"), (str, bytes)):
+        return _compile(*arguments, **options)
+    key = tuple(options.items())
+    if key not in _compiled:
+        _compiled[key] = _compile(**options)
+    return _compiled[key]
+
+
+# The import test shares its environment with other tests.
+if "SANITY_IMPORTER_TYPE" in os.environ:
+    builtins.compile = _compile_once
+'''
+
 
 def copy_checkout(target: Path) -> None:
     """Replace `target` by a copy of the files that git tracks or would add."""
@@ -93,8 +116,10 @@ def prepare_home(home: Path) -> None:
     bootstrap = home / ".ansible" / "test" / "cache" / bootstrap_name()
     bootstrap.parent.mkdir(parents=True, exist_ok=True)
     bootstrap.write_text(GET_PIP, encoding="utf-8")
-    for site_packages in home.glob(".ansible/test/venv/sanity.pylint/*/*/lib/*/site-packages"):
+    for site_packages in home.glob(".ansible/test/venv/sanity*/*/*/lib/*/site-packages"):
         collect_garbage_rarely(site_packages)
+        (site_packages / "custodes_compile_once.py").write_text(COMPILE_ONCE, encoding="utf-8")
+        (site_packages / "custodes_compile_once.pth").write_text("import custodes_compile_once\n", encoding="utf-8")
 
 
 def main(arguments: list[str]) -> int:
