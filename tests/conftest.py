@@ -14,6 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import botocore.hooks
 import botocore.session
 import pytest
 import yaml
@@ -62,8 +63,15 @@ settings.load_profile("custodes")
 
 # Otherwise, each S3 client parses the description of the API again, which takes 0.1 s of CPU time.
 botocore.session.create_loader = functools.cache(botocore.session.create_loader)
+# Each session also translates the same hundreds of event names again. With this, all sessions share one cache.
+botocore.hooks.EventAliaser._alias_event_name = botocore.hooks.EventAliaser(None)._alias_event_name
 # The C parser is ten times as fast.
 yaml.SafeLoader = yaml.CSafeLoader  # type: ignore[assignment,misc]
+
+
+def pytest_sessionstart() -> None:
+    """Postpone garbage collection, because almost every object that the collection of tests creates stays in use."""
+    gc.disable()
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -73,6 +81,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
             item.add_marker(pytest.mark.integration)
 
 
-def pytest_collection_finish() -> None:
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtestloop() -> None:
     """Exclude the collected tests from garbage collection, which would otherwise scan them thousands of times."""
     gc.freeze()
+    gc.enable()

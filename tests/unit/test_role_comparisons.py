@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,7 @@ NODE = "https://vault-1.example.com:443"
 SPELLINGS = [f"{NODE}//", "HTTPS://Vault-1.Example.com:443", "https://vault-1.example.com.:443", NODE[:-4]]
 
 
+@cache
 def load(file: str) -> Any:
     return DataLoader().load_from_file(str(ROLES / file), trusted_as_template=True)
 

@@ -23,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook
 
 START = datetime(2026, 11, 27, 9, tzinfo=timezone.utc)
 SCHEMA = json.loads((Path(__file__).parents[3] / "docs/reference/schemas/drill-record.schema.json").read_text())
+VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)
 OBJECTIVE = {"description": "time until the marker is in the secondary", "maximum": 30.0, "unit": "s"}
 FAULT = {
     "description": "systemctl stop loki.service on log1",
@@ -71,7 +72,7 @@ def run_drill(
     drill.start_part("logs", "Logs survive the loss of a backend", OBJECTIVE, time_at(start + 1))
     drill.finish_part("logs", result, time_at(start + 10))
     record: dict[str, Any] = drill.finish(abort_reason, time_at(start + 11))["record"]
-    jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
+    VALIDATOR.validate(record)
     return record
 
 
@@ -136,7 +137,7 @@ class TestKilled:
         second = Drill(directory).start(make_details(operator="bob"), [], time_at(3600))
         assert second["killed_record"] == "drill-20261127T090000Z.json"
         ((_name, record),) = chain.read_records(directory)
-        jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
+        VALIDATOR.validate(record)
         assert (record["outcome"], record["verdict"], record["operator"]) == ("aborted", "failed", "alice")
         assert record["parts"][0]["verdict"] == "aborted"
         assert second["drill"]["id"] == "20261127T100000Z"

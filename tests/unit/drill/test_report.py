@@ -29,6 +29,7 @@ from lab.drill_records import sample_records
 TODAY = "2026-12-01"
 RECORDS = sample_records(4)
 SCHEMA = json.loads((Path(__file__).parents[3] / "docs/reference/schemas/drill-record.schema.json").read_text())
+VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)
 
 
 class Page(HTMLParser):
@@ -56,9 +57,10 @@ def collapse_whitespace(text: str) -> str:
 
 
 def test_sample_records_match_the_schema() -> None:
+    VALIDATOR.check_schema(SCHEMA)
     assert chain.find_problems(RECORDS) == []
     for _name, record in RECORDS:
-        jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
+        VALIDATOR.validate(record)
 
 
 def test_newest_drill_comes_first() -> None:

@@ -9,6 +9,7 @@ import importlib
 import json
 import re
 from collections.abc import Iterator, Mapping
+from functools import cache
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -29,6 +30,7 @@ class StoppedError(Exception):
     """Stops a module after it has passed its argument spec."""
 
 
+@cache
 def get_argument_spec(name: str) -> Mapping[str, Mapping[str, Any]]:
     """Return the argument spec of a module, or an empty one if an action plugin runs the module."""
     module = importlib.import_module(f"{collection.__name__}.plugins.modules.{name}")
