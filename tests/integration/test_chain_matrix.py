@@ -31,7 +31,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID as Purpose
 from cryptography.x509.oid import NameOID
 from lab.binaries import GO, STEP_CA, binary
-from lab.pki import usage
+from lab.pki import FAST_CURVE, usage
 from OpenSSL import crypto
 
 NOW = dt.datetime.now(dt.timezone.utc)
@@ -251,6 +251,7 @@ def openssl_accepts(case: Case, roots: Sequence[Issued], directory: Path) -> boo
     server, client = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     server.set_ciphers("DEFAULT:@SECLEVEL=0")
     client.set_ciphers("DEFAULT:@SECLEVEL=2")
+    client.set_ecdh_curve(FAST_CURVE)
     key = case.chain[0].key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
@@ -303,8 +304,8 @@ def test_each_anchor_is_sufficient_without_the_anchors_before_it(cases: list[Cas
     """The trust store relies on this when it removes a root."""
     with_alternatives = set()
     for case in cases:
-        roots = list(case.roots)
-        anchors = case.verify().anchors if case.verify().host_matches else None
+        roots, verdict = list(case.roots), case.verify()
+        anchors = verdict.anchors if verdict.host_matches else None
         for anchor in anchors or ():
             root = next(root for root in roots if fingerprint(root.certificate) == anchor)
             assert openssl_accepts(case, [root], tmp_path), str(case)

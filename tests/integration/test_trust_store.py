@@ -31,8 +31,14 @@ needs_keytool = pytest.mark.skipif(KEYTOOL is None, reason="there is no keytool:
 RootSpec = tuple[str, Authority, str]
 
 
-# Without these options, keytool spends half of its CPU time on optimizing code that runs only once.
-JVM_OPTIONS = ("-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC")
+# Without these options, keytool spends half of its CPU time on optimizing code that runs only once, and half
+# of the rest on deriving keys from the password.
+JVM_OPTIONS = (
+    "-J-XX:TieredStopAtLevel=1",
+    "-J-XX:+UseSerialGC",
+    "-J-Dkeystore.pkcs12.macIterationCount=2",
+    "-J-Dkeystore.pkcs12.certPbeIterationCount=2",
+)
 
 
 def run(command: Sequence[str]) -> tuple[int, str]:

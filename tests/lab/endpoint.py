@@ -15,6 +15,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from .pki import FAST_CURVE
+
 
 class TlsServer:
     """TLS server that reads its key and chain from a file for each connection."""
@@ -40,6 +42,7 @@ class TlsServer:
                         if (content := pem.read()) not in contexts:
                             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
                             context.num_tickets = 0
+                            context.set_ecdh_curve(FAST_CURVE)
                             context.load_cert_chain(f"/proc/self/fd/{pem.fileno()}")
                             contexts[content] = context
                     with contexts[content].wrap_socket(connection, server_side=True) as tls_socket:
@@ -51,6 +54,7 @@ def _create_client_context(roots: str, crl: Path | None) -> ssl.SSLContext:
     """Return one context for each content of a bundle, because a context costs more CPU time than a handshake."""
     # With empty data, Python would trust the roots of the system.
     context = ssl.create_default_context(cadata=roots or "empty")
+    context.set_ecdh_curve(FAST_CURVE)
     if crl:
         context.load_verify_locations(crl)
         context.verify_flags |= ssl.VERIFY_CRL_CHECK_CHAIN

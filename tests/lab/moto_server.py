@@ -12,6 +12,7 @@ account and root can read.
 
 from __future__ import annotations
 
+import functools
 import hmac
 import os
 import re
@@ -50,7 +51,10 @@ def main(address: str, port: int, access_key: str) -> None:
 
     # moto.server sets it, too, because the answers of S3 contain the port.
     os.environ["MOTO_PORT"] = str(port)
-    application = guarded(DomainDispatcherApplication(create_backend_app), access_key)
+    dispatcher = DomainDispatcherApplication(create_backend_app)
+    # Otherwise, moto lists the directories of its package for each request, which takes a quarter of its CPU time.
+    dispatcher.get_backend_for_host = functools.cache(dispatcher.get_backend_for_host)  # type: ignore[method-assign]
+    application = guarded(dispatcher, access_key)
     run_simple(address, port, application, threaded=True, request_handler=MotoRequestHandler)
 
 

@@ -17,6 +17,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 LOOPBACK = ("127.0.0.1", "localhost")
+FAST_CURVE = "prime256v1"
+"""Key exchange of the lab's own TLS clients and servers. Some systems prefer P-384, which costs five times as much."""
 
 
 class Authority:

@@ -30,6 +30,7 @@ from types import TracebackType
 from typing import Any
 from urllib.parse import urlsplit
 
+from .pki import FAST_CURVE
 from .processes import LabError
 
 HANG, CLOSE = "hang", "close"
@@ -124,6 +125,7 @@ class Receiver:
             https_server = _Server((address, 0), self._handler())
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(*certificate)
+            context.set_ecdh_curve(FAST_CURVE)
             # The handshake runs in the handler's thread, so that a stalled client does not block the others.
             https_server.socket = context.wrap_socket(
                 https_server.socket, server_side=True, do_handshake_on_connect=False

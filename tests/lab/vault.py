@@ -7,26 +7,40 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import http.client
 import json
 import os
 import shutil
+import ssl
 import threading
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from functools import cached_property
 from pathlib import Path
 from typing import Any
 
 import hvac
 import requests
+from requests.adapters import HTTPAdapter
+from urllib3.util import create_urllib3_context
 
 from .binaries import server
 from .cloud import Moto
-from .pki import Authority, write_private
+from .pki import FAST_CURVE, Authority, write_private
 from .processes import LabError, Server, free_port, wait_for
 
 # The sys/health status codes of an available node: active, standby, performance standby.
 _SERVING = (200, 429, 473)
+
+
+class _FastAdapter(HTTPAdapter):
+    """The default adapter with a cheap key exchange."""
+
+    def init_poolmanager(self, *args: Any, **kwargs: Any) -> None:
+        context = create_urllib3_context()
+        context.set_ecdh_curve(FAST_CURVE)
+        super().init_poolmanager(*args, **kwargs, ssl_context=context)
 
 
 class VaultNode(Server):
@@ -43,14 +57,12 @@ class VaultNode(Server):
 
     def request(self, method: str, path: str, *, token: str = "", timeout: float = 30.0, **kwargs: Any) -> Any:
         """Send a request to this node without following redirects. Return the requests.Response with any status."""
-        with requests.Session() as session:
-            session.trust_env = False
+        with self._create_session() as session:
             headers = {"X-Vault-Request": "true", **({"X-Vault-Token": token} if token else {})}
             return session.request(
                 method,
                 f"{self.address}/v1/{path}",
                 headers=headers,
-                verify=str(self.ca_file),
                 allow_redirects=False,
                 timeout=timeout,
                 **kwargs,
@@ -58,14 +70,35 @@ class VaultNode(Server):
 
     def health(self) -> int | None:
         """Return the status of sys/health, or None if the node does not answer."""
+        # Tests poll this, and `requests` would cost more CPU time than the handshake. Each call opens a new connection,
+        # because a node can still answer on an old connection after it has closed its listener.
+        address = self.address.removeprefix("https://")
+        connection = http.client.HTTPSConnection(address, timeout=30, context=self._tls_context)
         try:
-            return int(self.request("GET", "sys/health").status_code)
-        except requests.RequestException:
+            with closing(connection):
+                connection.request("GET", "/v1/sys/health", headers={"X-Vault-Request": "true"})
+                response = connection.getresponse()
+                response.read()
+        except (OSError, http.client.HTTPException):
             return None
+        return response.status
 
     def client(self, token: str | None = None) -> hvac.Client:
         """Return an hvac client of this node."""
-        return hvac.Client(url=self.address, token=token or "", verify=str(self.ca_file))
+        return hvac.Client(url=self.address, token=token or "", session=self._create_session())
+
+    def _create_session(self) -> requests.Session:
+        session = requests.Session()
+        session.trust_env = False
+        session.verify = str(self.ca_file)
+        session.mount("https://", _FastAdapter())
+        return session
+
+    @cached_property
+    def _tls_context(self) -> ssl.SSLContext:
+        context = ssl.create_default_context(cafile=self.ca_file)
+        context.set_ecdh_curve(FAST_CURVE)
+        return context
 
 
 class VaultCluster:
