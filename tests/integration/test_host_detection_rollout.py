@@ -88,6 +88,7 @@ class Fleet:
         environment = {
             **FEWER_FORKS,
             "PATH": "/usr/bin:/bin",
+            "PYTHONPATH": str(ROOT / "tests"),
             "HOME": str(self.directory),
             "LC_ALL": "C.UTF-8",
             "ANSIBLE_HOME": str(self.directory / ".ansible"),
