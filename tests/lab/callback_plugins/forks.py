@@ -4,7 +4,7 @@
 """Make ansible-playbook fork less often in tests, and make each fork cheaper.
 
 Ansible forks for every task on every host, even to skip the task. Each fork copies thousands of memory pages, and then
-loads its plugins and compiles its imports again. The demo, the benchmarks and `run_by_playbook` do not use this plugin,
+loads its plugins and compiles its imports again. The demo and the benchmarks do not use this plugin,
 so they run an unmodified Ansible.
 """
 
