@@ -82,7 +82,7 @@ def _load_bytecode(loader: Any, name: str) -> CodeType | None:
 
 
 def _is_in_collection(name: str) -> bool:
-    """Return whether the name is fully qualified. Other names depend on the roles that are loaded."""
+    """Return whether the name is in ansible.builtin or this collection. A short name depends on the loaded roles."""
     return name.startswith(("ansible.builtin.", "custodes.security_dr."))
 
 

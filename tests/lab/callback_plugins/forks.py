@@ -85,7 +85,9 @@ class _Results(deque[Any]):
 
 def _sleep(seconds: float) -> None:
     """Wait for the next result. Ansible polls for it, and polls for a free worker 10,000 times per second."""
-    _result_arrived.wait(0.005 if seconds < 0.001 else 0.2)
+    # No event reports the end of a worker, so the wait for a free worker stays short.
+    waits_for_worker = seconds < 0.001
+    _result_arrived.wait(0.005 if waits_for_worker else 0.2)
     _result_arrived.clear()
 
 
