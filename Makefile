@@ -28,10 +28,10 @@ unit: setup ## the quick loop: no network, no servers, seconds
 unit-all: setup ## also the slow unit tests: Hypothesis, real timeouts, and those that try every kill point, race or byte
 	@$(LAYERS) unit-all
 
-lint: setup ## ruff, mypy --strict, ansible-lint (production), promtool, changelog fragments, generated tables, the artefact as Galaxy checks it
+lint: setup ## ruff, mypy --strict, ansible-lint (production), promtool, generated tables, the artefact as Galaxy checks it
 	@$(LAYERS) lint
 
-sanity: setup ## ansible-test sanity, zero ignores
+sanity: setup ## ansible-test sanity, zero ignores; it also checks the changelog fragments
 	@$(LAYERS) sanity
 
 integration: setup ## real servers on loopback (the first run builds Loki, step-ca, Alertmanager and Vault: 8 to 16 minutes)

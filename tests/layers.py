@@ -31,6 +31,8 @@ ROOT = TESTS.parent
 BIN = ROOT / ".venv" / "bin"
 PYTHON = str(BIN / "python")
 PYTEST = [PYTHON, "-m", "pytest"]
+# No unit test reads the log, and the plugin that captures it takes time in each of thousands of tests.
+UNIT_TESTS = [*PYTEST, "-p", "no:logging", "tests/unit"]
 
 Command = list[str]
 """A program and its arguments, run at the root of the checkout."""
@@ -65,7 +67,6 @@ def _lint() -> list[Command]:
         ["ruff", "format", "--check", "."],
         ["mypy", *(f"--package={name}" for name in packages), *(f"--module={name}" for name in modules)],
         [PYTHON, "-m", "tools.ansible_lint"],
-        ["antsibull-changelog", "lint"],
         [PYTHON, "-m", "tools.alert_rules"],
         [PYTHON, "-m", "tools.reference", "--check"],
         [PYTHON, "-m", "tools.artefact"],
@@ -91,14 +92,10 @@ def _molecule(layer: str) -> list[Command]:
 
 
 LAYERS: dict[str, Callable[[], list[Command]]] = {
-    "unit": lambda: [[*PYTEST, "--numprocesses=2", "--dist=worksteal", "tests/unit", "-m", "not (slow or hypothesis)"]],
-    "unit-all": lambda: [[*PYTEST, "tests/unit"]],
+    "unit": lambda: [[*UNIT_TESTS, "--numprocesses=2", "--dist=worksteal", "-m", "not (slow or hypothesis)"]],
+    "unit-all": lambda: [UNIT_TESTS],
     "lint": _lint,
-    "sanity": lambda: [
-        [PYTHON, "-m", "tools.sanity", "--skip-test=pylint", "--skip-test=pep8"],
-        # These two take more than a minute for tests/, which is not shipped and which ruff checks.
-        [PYTHON, "-m", "tools.sanity", "--test=pylint", "--test=pep8", "--exclude=tests/"],
-    ],
+    "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
     "openbao": lambda: _program("openbao"),
     "loki": lambda: _program("loki"),
     "step-ca": lambda: _program("step-ca"),

@@ -23,6 +23,13 @@ from pathlib import Path
 from lab.cache import cache_directory, locked
 from tools.checkout import ROOT, collect_garbage_rarely, files
 
+HALVES = [
+    ["--skip-test=pylint", "--skip-test=pep8"],
+    # These two take more than a minute for tests/, which is not shipped and which ruff checks.
+    ["--test=pylint", "--test=pep8", "--exclude=tests/"],
+]
+"""Arguments of two runs that take about the same time. They share no virtual environment, so they run side by side."""
+
 GET_PIP = '''"""Replacement of get-pip.py that installs pip with ensurepip, and then the requested packages."""
 import ensurepip
 import os
@@ -123,7 +130,7 @@ def prepare_home(home: Path) -> None:
 
 
 def main(arguments: list[str]) -> int:
-    """Run all sanity tests, or those in the arguments (`--test pylint`). Return the exit code of ansible-test."""
+    """Run all sanity tests, or those in the arguments (`--test pylint`). Return 1 if a test fails."""
     base = cache_directory() / "sanity"
     home = base / "home"
     home.mkdir(parents=True, exist_ok=True)
@@ -138,18 +145,11 @@ def main(arguments: list[str]) -> int:
         }
         environment |= {"HOME": str(home), "LC_ALL": "C.UTF-8"}
         version = f"{sys.version_info.major}.{sys.version_info.minor}"
-        command = [
-            "ansible-test",
-            "sanity",
-            "--local",
-            "--requirements",
-            "--python",
-            version,
-            "--color",
-            "no",
-            *arguments,
-        ]
-        return subprocess.run(command, cwd=target, env=environment, check=False).returncode
+        command = ["ansible-test", "sanity", "--local", "--requirements", "--python", version, "--color", "no"]
+        selections = [arguments] if arguments else HALVES
+        runs = [subprocess.Popen([*command, *selection], cwd=target, env=environment) for selection in selections]
+        exit_codes = [run.wait() for run in runs]
+    return int(any(exit_codes))
 
 
 if __name__ == "__main__":

@@ -19,6 +19,12 @@ UID = 65534
 SECRET = "only-root-may-read-this"
 
 
+def run_as(uid: int, directory: Path, script: str) -> None:
+    """Run a shell script as another user. The `user` option of subprocess would fork the large test process."""
+    switch_user = ["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups"]
+    subprocess.run([*switch_user, "sh", "-ec", script], cwd=directory, check=True)
+
+
 class Attacker:
     """The user of an application, the directory `home` that it owns, and the file `victim` that only root can read."""
 
@@ -35,7 +41,7 @@ class Attacker:
 
     def run(self, script: str) -> None:
         """Run a shell script as the attacker, in its directory."""
-        subprocess.run(["sh", "-ec", script], cwd=self.home, user=UID, group=UID, extra_groups=[], check=True)
+        run_as(UID, self.home, script)
 
     def assert_no_harm(self, output: str = "") -> None:
         """Check that root's files are unchanged, and that the secret is in neither the output nor another file."""

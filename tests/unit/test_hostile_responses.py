@@ -70,6 +70,7 @@ def test_invalid_host_name_is_reported(host: str) -> None:
     ],
     ids=["entity", "utf-16", "error", "namespace", "elements"],
 )
+@pytest.mark.slow
 def test_s3_rejects_xml_that_expands(status: int, body: bytes, reason: str) -> None:
     with answer(status, body) as url, pytest.raises(StoreError, match=reason):
         open_bucket(url).send("list_objects_v2", "list")
@@ -100,6 +101,7 @@ def test_s3_listing_of_100_000_objects_is_complete() -> None:
     assert list_entries(100, lambda: [entry] * 1000) == 100_000
 
 
+@pytest.mark.slow
 def test_step_ca_listing_has_a_total_limit() -> None:
     page = b'{"nextCursor": "a", "provisioners": [{"name": "%s"}]}' % (b"x" * MIB)
     session = Mock(request=lambda *_arguments, **_options: Mock(status_code=200, content=page))

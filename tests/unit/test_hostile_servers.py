@@ -145,6 +145,7 @@ def test_endless_response_times_out(query: Callable[[str], object]) -> None:
     done.set()
 
 
+@pytest.mark.slow
 def test_many_invalid_alerts_do_not_exhaust_the_memory_of_the_watchdog() -> None:
     with limit_memory(2 * MIB):
         assert "invalid alert" in check_heartbeat(b"[" + b"1," * 10_000 + b"1]").problem

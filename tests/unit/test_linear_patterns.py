@@ -12,6 +12,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import chain, roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import config_changes, server_files
 
+pytestmark = pytest.mark.slow
+
 
 def test_bundle_without_end_lines() -> None:
     pem = b"-----BEGIN CERTIFICATE-----\n" * 200_000

@@ -57,6 +57,7 @@ def test_webhook_headers_have_a_size_limit() -> None:
         assert len(transport.fetch(url, None, 30).body) == 90000
 
 
+@pytest.mark.slow
 def test_flood_of_hello_requests_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
     def flood(peer: socket.socket) -> None:
         while True:

@@ -68,6 +68,7 @@ def render_unit(role: str, name: str) -> dict[str, Any]:
     return {"debug": {"msg": f"{{{{ lookup('template', '{ROLES}/{role}/templates/{name}') }}}}"}}
 
 
+@pytest.mark.slow
 def test_roles_refuse_unsafe_input_without_showing_secrets(tmp_path: Path) -> None:
     key, shared = tmp_path / "root.pem", tmp_path / "shared"
     key.write_text("-----BEGIN PRIVATE KEY-----\nsesame\n-----END PRIVATE KEY-----\n")

@@ -48,6 +48,13 @@ def parse(path: Path) -> ast.Module:
     return ast.parse(path.read_text(encoding="utf-8"), str(path), feature_version=(3, 9))
 
 
+@pytest.fixture(scope="module", autouse=True)
+def release_syntax_trees() -> Iterator[None]:
+    """Free the trees after these tests. They would slow down each later fork and garbage collection."""
+    yield
+    parse.cache_clear()
+
+
 @cache
 def load_yaml_constant(path: Path, name: str) -> Any:
     """Return the parsed YAML that a file assigns to `name` at module or class level."""
@@ -119,6 +126,7 @@ def test_finds_the_files_to_check() -> None:
     assert PLAYBOOKS
 
 
+@pytest.mark.slow
 def test_module_utils_have_no_circular_or_upward_imports() -> None:
     """Check both files and packages. `host` imports no other package, because all others depend on `host`."""
     utils_directory = PLUGINS / "module_utils"
@@ -205,12 +213,14 @@ def test_module_utils_are_within_the_size_limit() -> None:
     assert [path for path in MODULE_UTILS if path.read_bytes().count(b"\n") > MAX_MODULE_UTIL_LINES] == []
 
 
+@pytest.mark.slow
 def test_module_utils_do_not_import_ansible() -> None:
     """They use relative imports, because the agent loads the package under another name and without Ansible."""
     found = {path: get_top_level_packages(imports(path)) & {"ansible", "ansible_collections"} for path in MODULE_UTILS}
     assert {path: names for path, names in found.items() if names} == {PLUGINS / "module_utils/module.py": {"ansible"}}
 
 
+@pytest.mark.slow
 def test_plugins_run_on_python_3_9() -> None:
     def postpones_annotations(plugin: Path) -> bool:
         statements = [node for node in parse(plugin).body if isinstance(node, ast.ImportFrom)]
@@ -219,6 +229,7 @@ def test_plugins_run_on_python_3_9() -> None:
     assert [plugin for plugin in python_files("plugins") if not postpones_annotations(plugin)] == []
 
 
+@pytest.mark.slow
 def test_execution_environment_provides_all_plugin_imports() -> None:
     requirements = (ROOT / "meta" / "ee-requirements.txt").read_text(encoding="utf-8").split()
     # boto3 and requests install botocore and urllib3; ansible-core installs jinja2, markupsafe and yaml.

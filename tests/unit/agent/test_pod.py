@@ -14,6 +14,8 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 
+pytestmark = pytest.mark.slow
+
 ANNOTATION_LIMIT = 262_144
 ROOM_FOR_CONFIGURATION = 32_768
 

@@ -397,6 +397,7 @@ def test_next_run_completes_an_installation_that_was_killed_at_any_point(
     assert 12 < kill_after < 59
 
 
+@pytest.mark.slow
 def test_killed_upgrade_is_completed(
     tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch, host: FakeHost
 ) -> None:
@@ -422,6 +423,7 @@ def test_units_that_systemd_has_not_loaded_yet(host: FakeHost) -> None:
     assert make_service(host).install().changes == []
 
 
+@pytest.mark.slow
 def test_killed_removal_is_completed(
     tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch, host: FakeHost
 ) -> None:

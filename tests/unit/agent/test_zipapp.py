@@ -23,8 +23,8 @@ Build = Callable[..., bytes]
 
 
 @pytest.fixture(scope="module")
-def content() -> bytes:
-    return zipapp.build(sys.executable)
+def content(build_once: Build) -> bytes:
+    return build_once(sys.executable, compiled=True)
 
 
 @pytest.fixture(scope="module")
@@ -46,6 +46,7 @@ def test_build_is_reproducible(content: bytes) -> None:
     assert metadata == {((1980, 1, 1, 0, 0, 0), zipfile.ZIP_STORED, 0o644 << 16)}, "depends on clock, zlib or umask"
 
 
+@pytest.mark.slow
 def test_contains_the_imports_of_the_command_line_and_their_packages(content: bytes) -> None:
     members = list_archive(content)
     assert members == sorted(members)
@@ -64,6 +65,7 @@ def test_contains_the_imports_of_the_command_line_and_their_packages(content: by
     } <= set(members)
 
 
+@pytest.mark.slow
 def test_bytecode_is_used_and_other_python_versions_fall_back_to_source(content: bytes, tmp_path: Path) -> None:
     with zipfile.ZipFile(io.BytesIO(content)) as archive:
         files = {name: archive.read(name) for name in archive.namelist()}
@@ -91,6 +93,7 @@ def test_contains_only_sources_if_the_interpreter_is_missing() -> None:
     assert members == list_archive(zipapp.build(sys.executable, compiled=False))
 
 
+@pytest.mark.slow
 def test_contains_no_ansible_code(content: bytes) -> None:
     members = list_archive(content)
     assert not [
@@ -176,6 +179,7 @@ def test_interpreter_that_the_kernel_would_not_start_is_rejected(interpreter: st
         zipapp.build(interpreter)
 
 
+@pytest.mark.slow
 class TestModule:
     @pytest.fixture
     def install(
@@ -184,7 +188,6 @@ class TestModule:
         monkeypatch.setattr(zipapp, "build", build_once)
         return Runner(capsys, "agent_install", path=str(tmp_path / "custodes"), interpreter=sys.executable)
 
-    @pytest.mark.slow
     def test_install_is_idempotent_and_supports_check_mode(
         self, install: Runner, content: bytes, tmp_path: Path
     ) -> None:

@@ -37,6 +37,7 @@ def test_start_time_cannot_fill_a_drill_record() -> None:
     assert len(alert["startsAt"]) < 100
 
 
+@pytest.mark.slow
 def test_huge_response_does_not_hide_the_alerts_of_another_instance(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -341,6 +341,9 @@ def killed_at(number: int) -> Iterator[list[str]]:
 
     def wrap(name: str, real: Callable[..., Any]) -> Callable[..., Any]:
         def call(*args: Any, **options: Any) -> Any:
+            # Opening a directory changes nothing, so a kill there leaves the same files as one at the next operation.
+            if name == "open" and args[1] & os.O_DIRECTORY:
+                return real(*args, **options)
             operations.append(name)
             if len(operations) == number:
                 if name == "write":

@@ -15,6 +15,8 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.child import Child
 
+pytestmark = pytest.mark.slow
+
 
 def has_exited(pid: int) -> bool:
     try:

@@ -26,6 +26,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.run_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Response
 
+pytestmark = pytest.mark.slow
+
 NOW = 1_800_000_000.0
 
 

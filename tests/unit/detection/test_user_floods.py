@@ -52,6 +52,7 @@ def test_listeners_of_a_user_are_limited(tree: Tree) -> None:
     assert_limited(listeners.scan(tree.proc(), listeners.Options.from_config({}, "2026-01-01")))
 
 
+@pytest.mark.slow
 def test_processes_that_share_a_port_need_little_memory(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     owners = procfs.Owners({inode: str(inode) for inode in range(100, 600)}, False, False)
     for inode in owners.pid_by_inode:

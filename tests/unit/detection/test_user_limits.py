@@ -55,6 +55,7 @@ def list_subjects(findings: list[Finding]) -> set[str]:
     return {finding.subject for finding in findings}
 
 
+@pytest.mark.slow
 def test_excerpt_of_a_large_file_needs_little_memory(tree: Tree) -> None:
     tree.file("/home/ada/.ssh/authorized_keys", b"\xff\n" * 2**19)
     tracemalloc.start()

@@ -148,6 +148,7 @@ def test_another_fault_with_the_same_name(host: Host, tmp_path: Path) -> None:
     ],
     ids=["fails for long", "repaired by hand", "hangs", "state deleted"],
 )
+@pytest.mark.slow
 def test_timer_retries(tmp_path: Path, rollback: str, check: str, attempts: int, is_rolled_back: bool) -> None:
     """Run the shell script without delay between the attempts."""
     script = rollback_timer._ROLLBACK_SCRIPT.replace("sleep 5", ":")

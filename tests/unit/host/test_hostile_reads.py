@@ -22,6 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault import 
 from unit.local_attacker import SECRET, UID, Attacker, start_attacker
 from unit.vault.fake import FakeVault
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def attacker() -> Iterator[Attacker]:

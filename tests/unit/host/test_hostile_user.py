@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import subprocess
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
@@ -35,8 +34,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host import (
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import append_to_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import JOURNAL_FILE, Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
+from unit.local_attacker import run_as
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")]
 
 MALLORY = 65533
 SECRET = b'{"secret": "only root may read this"}'
@@ -46,7 +46,7 @@ Operation = Callable[[Path], object]
 
 
 def as_mallory(directory: Path, script: str) -> None:
-    subprocess.run(["/bin/sh", "-ec", script], cwd=directory, user=MALLORY, group=MALLORY, extra_groups=[], check=True)
+    run_as(MALLORY, directory, script)
 
 
 @pytest.fixture
@@ -137,7 +137,6 @@ def test_a_directory_prepared_in_tmp_is_refused(root: Path, operation: str) -> N
 
 
 @pytest.mark.parametrize("operation", IN_DIRECTORY)
-@pytest.mark.slow
 def test_a_directory_swapped_at_any_moment_redirects_nothing(root: Path, operation: str) -> None:
     """Pause before each system call in turn, and let Mallory replace a directory with a link during the pause."""
     before, calls, pause_at = describe(root / "victim"), 0, 0

@@ -28,6 +28,8 @@ def is_change_by_name(call: ast.Call, imported: dict[str, str]) -> bool:
     name = ast.unparse(call.func)
     name = imported.get(name, name)
     module, _dot, function = name.rpartition(".")
+    if module not in ("os", "shutil", "tempfile") and function not in {"open", "rename", "replace", *METHODS}:
+        return False
     arguments = [ast.unparse(argument) for argument in call.args]
     keywords = {keyword.arg: ast.unparse(keyword.value) for keyword in call.keywords}
     if name == "os.open":
@@ -53,7 +55,7 @@ def find_unexplained_changes(source: str) -> list[int]:
     for node in nodes:
         if isinstance(node, ast.ImportFrom) and node.module in ("os", "shutil", "tempfile"):
             imported.update({alias.asname or alias.name: f"{node.module}.{alias.name}" for alias in node.names})
-        elif isinstance(node, ast.Assign) and "os.O_" in (value := ast.unparse(node.value)):
+        elif isinstance(node, ast.Assign) and "os.O_" in source and "os.O_" in (value := ast.unparse(node.value)):
             imported[ast.unparse(node.targets[0])] = value
     calls = (node for node in nodes if isinstance(node, ast.Call) and is_change_by_name(node, imported))
     return [call.lineno for call in calls if REASON not in lines[call.lineno - 1]]

@@ -28,6 +28,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook
 )
 from lab.processes import wait_for
 
+pytestmark = pytest.mark.slow
+
 COLLECTIONS = Path(next(iter(collection.__path__))).parents[2]
 PLAYBOOK = """
 import os, sys, time
@@ -107,7 +109,6 @@ class TestAcquire:
         release(tmp_path, this_run, "recovery")
 
     @pytest.mark.parametrize("environment", [{"TZ": "Asia/Tokyo"}, {"LC_ALL": "de_DE.UTF-8"}, {"PATH": "/nowhere"}])
-    @pytest.mark.slow
     def test_clock_locale_and_programs_do_not_matter(
         self, other: Run, tmp_path: Path, environment: dict[str, str]
     ) -> None:

@@ -15,6 +15,8 @@ import pytest
 from ansible.playbook.play_context import PlayContext
 from lab.connection_plugins.local import Connection, run_forked
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("script", "code", "stdout", "stderr"),

@@ -14,6 +14,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = Path(__file__).resolve().parents[2] / "tools" / "cpu_time.py"
 SPIN = "import time\nwhile time.process_time() < 0.5: pass"
 # A daemon that detaches from its session and parent, and exits before the command does.
@@ -58,7 +60,6 @@ def measure(*command: str) -> tuple[int, float]:
 
 
 @pytest.mark.parametrize("program", [SPIN, ORPHAN], ids=["a child", "an orphan"])
-@pytest.mark.slow
 def test_includes_children_and_orphans(program: str) -> None:
     code, seconds = measure(sys.executable, "-c", program, SPIN)
     assert code == 0
@@ -87,7 +88,6 @@ def test_forwards_signals_to_the_command(number: signal.Signals) -> None:
             raise
 
 
-@pytest.mark.slow
 def test_includes_an_orphan_that_ends_with_the_command() -> None:
     read, write = os.pipe()
     command = [sys.executable, str(PROGRAM), str(write), sys.executable, "-c", BOTH_ENDED, SPIN]

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import importlib
 import json
+from subprocess import Popen
 from typing import Any
 
 import pytest
@@ -18,6 +19,14 @@ from unit.vault.fake import URL
 PACKAGE = "ansible_collections.custodes.security_dr.plugins.modules"
 
 Result = dict[str, Any]
+
+
+def _start_without_fork(*arguments: Any, **options: Any) -> Popen[bytes]:
+    """Start a program with vfork. Ansible always passes a `preexec_fn`, so Python would fork the large test process.
+
+    That function only sets a umask, and no module of this collection passes one.
+    """
+    return Popen(*arguments, **{**options, "preexec_fn": None})
 
 
 class Runner:
@@ -35,8 +44,10 @@ class Runner:
     def __call__(self, *, check: bool = False, no_log: bool = False, **options: Any) -> Result:
         """Run the module and return its result. An exception other than SystemExit is a bug, and fails the test."""
         module_args = {**self.options, **options, "_ansible_check_mode": check, "_ansible_no_log": no_log}
-        with patch_module_args(module_args), pytest.raises(SystemExit):
-            self.module.main()
+        with patch_module_args(module_args), pytest.MonkeyPatch.context() as patch:
+            patch.setattr("subprocess.Popen", _start_without_fork)
+            with pytest.raises(SystemExit):
+                self.module.main()
         stdout = self._capsys.readouterr().out
         self.output += stdout
         result: Result = json.loads(stdout)

@@ -109,6 +109,7 @@ def test_finds_the_roles_and_modules() -> None:
     assert len(MODULES) >= 10
 
 
+@pytest.mark.slow
 def test_trust_store_does_not_import_the_vault_client() -> None:
     code = f"import sys, {PACKAGE}.trust_store; print({{'hvac', 'requests'}} & set(sys.modules))"
     process = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)

@@ -196,6 +196,7 @@ def test_unresponsive_server_does_not_block_beyond_the_deadline(treatment: Any, 
         )
 
 
+@pytest.mark.slow
 def test_endless_headers_fail_a_post_but_not_a_probe() -> None:
     handler: Any = make_trickle_handler(b"X-Header: 1\r\n", b"HTTP/1.1 200 OK\r\n")
     with serving(handler) as server:
@@ -207,12 +208,14 @@ def test_endless_headers_fail_a_post_but_not_a_probe() -> None:
         assert transport.get(make_url(server), None, 4 * SHORT_TIMEOUT).status == 200
 
 
+@pytest.mark.slow
 def test_server_that_hangs_in_the_handshake_does_not_block() -> None:
     with serving(never_respond) as server:
         error = expect_http_error(make_url(server, "https"), timeout=SHORT_TIMEOUT)
     assert error.kind == "timeout"
 
 
+@pytest.mark.slow
 def test_server_that_does_not_read_the_request_does_not_block() -> None:
     with serving(never_respond) as server, assert_ends_in_time(), pytest.raises(transport.HttpError) as caught:
         transport.post(make_url(server), b"x" * (16 << 20), {}, None, SHORT_TIMEOUT)
@@ -281,6 +284,7 @@ def test_early_refusal_is_received_although_the_request_was_not_read_completely(
         assert transport.post(make_url(server), b"x" * 200_000, {}, None, 5).status == 413
 
 
+@pytest.mark.slow
 def test_name_server_that_hangs_does_not_block(monkeypatch: pytest.MonkeyPatch) -> None:
     real_getaddrinfo, unblock = socket.getaddrinfo, threading.Event()
 

@@ -55,6 +55,7 @@ def test_force_unlock_requires_the_id_of_the_lock(path: str, tmp_path: Path) -> 
     assert find(path) == make_holder("2")
 
 
+@pytest.mark.slow
 def test_exactly_one_of_many_simultaneous_recoveries_gets_the_lock(path: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(node_lock, "RACE_GRACE_PERIOD", 0)
     start = threading.Barrier(8)

@@ -9,6 +9,7 @@ import hashlib
 import json
 import random
 import re
+import struct
 import tracemalloc
 import zlib
 from collections.abc import Callable, Iterable
@@ -29,6 +30,9 @@ from lab.archives import Member, encode_entry, member, meta_json, uvarint
 
 VALID_ARCHIVE = archives.archive()
 GZIP_HEADER = 10
+# The tests damage archives with this state and read them byte by byte, so it compresses to few bytes.
+STATE = b"".join(encode_entry(*entry) for entry in replace(archives.SMALL, compressible=0.98))
+STATE_SIZE = len(STATE)
 
 
 def read(data: bytes, chunk: int = 65536) -> SnapshotInfo:
@@ -45,7 +49,7 @@ def get_error(data: bytes, chunk: int = 65536) -> str:
 
 
 def repack(edit: Callable[[list[Member]], Iterable[Member]], **options: Any) -> bytes:
-    return archives.archive(edit(archives.members()), **options)
+    return archives.archive(edit(archives.members(STATE)), **options)
 
 
 def with_state(state: bytes) -> bytes:
@@ -53,7 +57,7 @@ def with_state(state: bytes) -> bytes:
 
 
 def with_meta(meta: bytes) -> bytes:
-    return archives.archive(archives.members(meta=meta))
+    return archives.archive(archives.members(STATE, meta))
 
 
 def with_sums(sums: bytes) -> bytes:
@@ -64,17 +68,13 @@ def prepend_meta(header: bytes, size: int) -> bytes:
     return archives.tar([member("meta.json", meta_json(size))], b"") + header
 
 
-def good_state() -> bytes:
-    return b"".join(archives.members()[1].data)
-
-
 def good_sums() -> bytes:
-    return b"".join(archives.members()[2].data)
+    return b"".join(archives.members(STATE)[2].data)
 
 
 class TestValid:
     def test_reads_index_checksums_and_key_counts(self) -> None:
-        state = good_state()
+        state = b"".join(archives.members()[1].data)
         assert read(VALID_ARCHIVE) == SnapshotInfo(
             index=4711,
             term=3,
@@ -118,17 +118,16 @@ class TestValid:
         assert read(with_sums(lines[1] + lines[0])).index == 4711
 
     def test_accepts_metadata_without_version_and_id(self) -> None:
-        info = read(with_meta(meta_json(len(good_state()), Version=None, ID=None)))
+        info = read(with_meta(meta_json(STATE_SIZE, Version=None, ID=None)))
         assert (info.version, info.snapshot_id) == (0, "")
 
     def test_accepts_metadata_of_the_maximum_size(self) -> None:
-        assert read(with_meta(meta_json(len(good_state())).ljust(8191))).term == 3
+        assert read(with_meta(meta_json(STATE_SIZE).ljust(8191))).term == 3
 
     def test_accepts_an_extended_header_with_the_size(self) -> None:
         """Go's archive/tar writes such a header for files of 8 GiB and more."""
-        state = good_state()
-        parts = archives.members()
-        record = b"14 size=%d\n" % len(state)
+        parts = archives.members(STATE)
+        record = b"14 size=%d\n" % STATE_SIZE
         tar = (
             archives.tar(parts[:1], b"")
             + archives.tar([member("PaxHeaders.0/state.bin", record, type=b"x")], b"")
@@ -136,7 +135,7 @@ class TestValid:
             + archives.tar(parts[2:])
         )
         assert len(record) == 14
-        assert read(archives.gzip(tar)).state_size == len(state)
+        assert read(archives.gzip(tar)).state_size == STATE_SIZE
 
     @pytest.mark.parametrize("write_header", [archives.tar_header, archives.base256_header])
     def test_accepts_a_state_larger_than_8_gib(self, write_header: Callable[[str, int], bytes]) -> None:
@@ -200,7 +199,6 @@ def sha256(data: bytes) -> str:
     return hashlib.sha256(data).hexdigest()
 
 
-STATE_SIZE = len(good_state())
 FIRST_ENTRY = encode_entry("core/a", b"value")
 KEYLESS_ENTRY = uvarint(4) + b"\x12\x02ab"
 
@@ -352,10 +350,10 @@ DAMAGED_ARCHIVES: dict[str, tuple[Callable[[], bytes], str]] = {
     "sums too long": (lambda: with_sums(good_sums().ljust(8192, b"\n")), r"SHA256SUMS has 8192 bytes"),
     "sum of state.bin wrong": (
         lambda: with_sums(archives.sums(meta_json=meta_json(STATE_SIZE), state_bin=b"x")),
-        rf"the checksum of state\.bin is {sha256(good_state())}, but SHA256SUMS has {sha256(b'x')}",
+        rf"the checksum of state\.bin is {sha256(STATE)}, but SHA256SUMS has {sha256(b'x')}",
     ),
     "sum of meta.json wrong": (
-        lambda: with_sums(archives.sums(meta_json=b"x", state_bin=good_state())),
+        lambda: with_sums(archives.sums(meta_json=b"x", state_bin=STATE)),
         r"the checksum of meta\.json is .*, but SHA256SUMS has ",
     ),
     "sealed sums empty": (lambda: repack(lambda m: [*m[:3], member(m[3].name, b"")]), r"SHA256SUMS\.sealed is empty"),
@@ -482,7 +480,7 @@ class TestDamaged:
         reader = SnapshotReader()
         compressor = zlib.compressobj(wbits=archives.GZIP)
         parts = archives.members()
-        head = archives.tar(parts[:1], b"") + archives.tar_header("state.bin", STATE_SIZE) + good_state()[:1234]
+        head = archives.tar(parts[:1], b"") + archives.tar_header("state.bin", STATE_SIZE) + STATE[:1234]
         reader.feed(compressor.compress(head) + compressor.flush(zlib.Z_SYNC_FLUSH))
         with pytest.raises(
             SnapshotCorruptError, match=rf"in the middle of state\.bin after 1234 of {STATE_SIZE} bytes"
@@ -507,15 +505,17 @@ class TestFile:
             archive.verify_file(path)
 
 
-def compress_zeros(compressor: Any, mebibytes: int) -> bytes:
-    block = bytes(2**20)
-    return b"".join(compressor.compress(block) for _unused in range(mebibytes))
-
-
 def make_gzip_bomb(head: bytes, mebibytes: int = 64) -> bytes:
     """Return a gzip bomb: `head` and 64 MiB of zeros in about 64 KiB."""
     compressor = zlib.compressobj(wbits=archives.GZIP, strategy=zlib.Z_RLE)
-    return compressor.compress(head) + compress_zeros(compressor, mebibytes) + compressor.flush()
+    zeros = bytes(2**20)
+    # After a full flush, the next block depends on no earlier one, so it can be repeated.
+    start, block = (compressor.compress(data) + compressor.flush(zlib.Z_FULL_FLUSH) for data in (head, zeros))
+    checksum = zlib.crc32(head)
+    for _unused in range(mebibytes):
+        checksum = zlib.crc32(zeros, checksum)
+    trailer = struct.pack("<II", checksum, len(head) + mebibytes * len(zeros))
+    return start + block * mebibytes + compressor.flush()[: -len(trailer)] + trailer
 
 
 BOMBS: dict[str, tuple[Callable[[], bytes], str]] = {

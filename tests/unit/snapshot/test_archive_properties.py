@@ -40,6 +40,9 @@ def read(pieces: list[bytes]) -> SnapshotInfo:
     return reader.finish()
 
 
+VALID_INFO = read([VALID_ARCHIVE])
+
+
 def split_at(data: bytes, offsets: list[int]) -> list[bytes]:
     edges = [0, *sorted(position % (len(data) + 1) for position in offsets), len(data)]
     return [data[start:end] for start, end in zip(edges, edges[1:])]
@@ -155,8 +158,7 @@ def test_detects_every_relevant_change_in_a_valid_gzip_stream(position: int, mas
         info = read([archives.gzip(bytes(mutated_tar), 0)])
     except SnapshotCorruptError:
         return
-    original = read([VALID_ARCHIVE])
-    assert replace(info, size=original.size, sha256=original.sha256) == original
+    assert replace(info, size=VALID_INFO.size, sha256=VALID_INFO.sha256) == VALID_INFO
 
 
 @reproducible
@@ -180,7 +182,7 @@ def test_random_tar_headers_do_not_change_the_checksum(data: bytes, offset: int,
         info = read([archives.gzip(bytes(mutated_tar), 0)])
     except SnapshotCorruptError:
         return
-    assert info.state_sha256 == read([VALID_ARCHIVE]).state_sha256
+    assert info.state_sha256 == VALID_INFO.state_sha256
 
 
 @reproducible

@@ -196,6 +196,7 @@ class PartCounter:
         return {"UploadId": "id", "ETag": "tag"}
 
 
+@pytest.mark.slow
 def test_all_parts_have_the_same_size_up_to_the_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     """Cloudflare R2 refuses to complete an upload with parts of different sizes."""
     monkeypatch.setattr(s3_upload, "PART", 2)

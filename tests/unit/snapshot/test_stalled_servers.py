@@ -33,6 +33,7 @@ def store_everywhere(*uploads: backup.Upload) -> None:
 
 
 @pytest.mark.parametrize("step", ["on_write", "checksum"])
+@pytest.mark.slow
 def test_stalled_optional_upload_is_abandoned(release: threading.Event, step: str) -> None:
     stalled = MemoryStore("b")
     setattr(stalled, step, lambda: release.wait(10) or release.set() or True)
@@ -45,6 +46,7 @@ def test_stalled_optional_upload_is_abandoned(release: threading.Event, step: st
     assert "too slow" in (optional.problem or "")
 
 
+@pytest.mark.slow
 def test_slow_required_upload_is_awaited(release: threading.Event) -> None:
     store = MemoryStore("a")
     store.on_write = lambda: release.wait(0.5) or release.set()
@@ -61,6 +63,7 @@ def test_only_optional_maintenance_is_abandoned(release: threading.Event, requir
 
 
 @pytest.mark.parametrize("has_required", [True, False])
+@pytest.mark.slow
 def test_optional_upload_cannot_pause_the_download_for_a_required_one(
     monkeypatch: pytest.MonkeyPatch, has_required: bool
 ) -> None:

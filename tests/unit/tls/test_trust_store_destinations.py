@@ -19,6 +19,8 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from unit.modules.runner import Runner
 from unit.tls.test_trust_store import DISTRIBUTION, NEW, OLD, Host, fingerprint, make_root
 
+pytestmark = pytest.mark.slow
+
 SECRET = b"s3cr3t"
 BOTH = [make_root("old", OLD), make_root("new", NEW)]
 WITHOUT_OLD = [make_root("old", OLD, "absent"), make_root("new", NEW)]

@@ -20,6 +20,8 @@ from unit.modules.runner import Runner
 from unit.tls.test_chain import NOW
 from unit.tls.test_trust_store import NEW, OLD, Keytool, make_root
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def attacker() -> Iterator[Attacker]:
@@ -100,7 +102,6 @@ def test_planted_keystore_or_password_is_refused(attacker: Attacker, name: str) 
 
 
 @pytest.mark.parametrize("name", ["trust.p12", "password"])
-@pytest.mark.slow
 def test_keytool_never_opens_a_file_of_the_application(attacker: Attacker, name: str) -> None:
     """The attacker creates the link each time that keytool starts, and removes the link afterwards."""
     attacker.run("echo changeit > password; touch trust.p12")

@@ -197,7 +197,8 @@ class TestRead:
 class TestWait:
     def wait(self, vault: FakeVault, clock: Clock, goal: str, timeout: float, *urls: str) -> ClusterState:
         clients = [vault.client(url) for url in urls or (URL,)]
-        return wait_for(clients, goal, timeout, 0.5, clock.sleep, clock.monotonic)
+        interval = 5 if timeout >= 60 else 0.5
+        return wait_for(clients, goal, timeout, interval, clock.sleep, clock.monotonic)
 
     def test_waits_until_the_goal_is_reached(self, vault: FakeVault, clock: Clock) -> None:
         node(vault, URL, 503)
@@ -260,7 +261,6 @@ class TestWait:
         assert sum(clock.slept) == 60
 
     @pytest.mark.parametrize("status", [501, 503, None])
-    @pytest.mark.slow
     def test_waits_for_a_node_that_is_not_running_yet(self, vault: FakeVault, clock: Clock, status: int | None) -> None:
         node(vault, URL, 200)
         down(vault, OTHER) if status is None else node(vault, OTHER, status, cluster_id=None)
