@@ -18,11 +18,14 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import Any
+
+import ansible
 
 from .cache import cache_directory, locked
 from .processes import LabError, wait_for
@@ -63,12 +66,21 @@ python3 -m venv /opt/custodes/venv
 /opt/custodes/venv/bin/pip install --quiet --no-index /wheels/*.whl
 tar -C / -cf /out/venv.tar opt/custodes/venv
 """
+_MODULE_SERVER = f"/usr/lib/python{_PYTHON}/usercustomize.py"
 # The host waits by itself, because each `podman exec` takes 0.1 s of CPU time.
-_FINISH_BOOT = """
+_FINISH_BOOT = f"""
 until [ -S /run/dbus/system_bus_socket ]; do sleep 0.1; done
 systemctl is-system-running --wait
 # Outside of containers, systemd does this itself. Without it, the credentials directory of a unit is empty.
 mount --make-rshared /
+[ ! -e {_MODULE_SERVER} ] || systemd-run --setenv=LANG=C.UTF-8 /usr/bin/python3 -s {_MODULE_SERVER}
+"""
+# The removal of a container discards the CPU time of its running processes and their children, which includes every
+# module that ran through ssh. If they end first, systemd inherits that time, and `make test` reports it.
+_END_SESSIONS = """
+pids=$(ps -e -o pid= | grep -vwE "1|$$|$PPID")
+kill -KILL $pids
+for pid in $pids; do while [ -e /proc/$pid ]; do sleep 0.05; done; done
 """
 _FILES = {
     f"etc/sudoers.d/{USER}": f"{USER} ALL=(ALL) NOPASSWD: ALL\n",
@@ -155,6 +167,9 @@ class Hosts:
 
     def stop(self) -> None:
         """Remove the hosts and their network."""
+        for host in self.hosts:
+            with suppress(LabError):
+                podman("exec", host.container, "timeout", "10", "sh", "-c", _END_SESSIONS)
         _remove(lambda owner: owner == self._owner)
         self.hosts = []
 
@@ -184,7 +199,11 @@ class Hosts:
         if not os.environ.get("LAB_PLAIN_PYTHON"):
             bytecode = cache_directory() / "host-bytecode"
             bytecode.mkdir(exist_ok=True)
-            volumes.append(f"--volume={bytecode}:/var/cache/lab-bytecode")
+            volumes += [
+                f"--volume={bytecode}:/var/cache/lab-bytecode",
+                f"--volume={Path(__file__).with_name('module_server.py')}:{_MODULE_SERVER}:ro",
+                f"--volume={ansible.__path__[0]}:/srv/lab-python/ansible:ro",
+            ]
         # Without SYS_ADMIN, systemd starts units without their sandbox.
         # Without SYS_PTRACE, root cannot see the programs of other processes, unlike on a real host.
         rights = ["--systemd=always", "--cap-add=SYS_ADMIN,SYS_PTRACE", "--security-opt=seccomp=unconfined"]

@@ -20,8 +20,12 @@ import marshal
 import os
 import sys
 import zipimport
-from types import CodeType
-from typing import Any
+
+# Importing typing takes longer than the start of Python.
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from types import CodeType
+    from typing import Any
 
 _DIRECTORY = "/var/cache/lab-bytecode" if sys.prefix == sys.base_prefix else f"{sys.prefix}/zip-bytecode"
 _compile: Any = getattr(zipimport, "_compile_source", None)
