@@ -15,10 +15,11 @@ import json
 import os
 import ssl
 import subprocess
+import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, cached_property
 from itertools import permutations
 from pathlib import Path
 from typing import Any
@@ -219,10 +220,15 @@ class Case:
     def __str__(self) -> str:
         return f"{self.situation} ({self.key_type}, {[fingerprint(root.certificate)[:4] for root in self.roots]})"
 
-    def verify(self, roots: Sequence[Issued] = ()) -> Any:
-        """Return the verdict of the collection."""
-        bundle = Bundle(to_pem(roots or self.roots).encode(), "the bundle")
-        return verify_chain([issued.certificate for issued in self.chain], bundle, self.host)
+    @cached_property
+    def verdict(self) -> Any:
+        """The verdict of the collection."""
+        return verify_chain([issued.certificate for issued in self.chain], load_bundle(to_pem(self.roots)), self.host)
+
+
+@cache
+def load_bundle(roots: str) -> Bundle:
+    return Bundle(roots.encode(), "the bundle")
 
 
 def to_pem(certificates: Sequence[Issued]) -> str:
@@ -246,20 +252,38 @@ def cases() -> list[Case]:
     ]
 
 
-def openssl_accepts(case: Case, roots: Sequence[Issued], directory: Path) -> bool:
-    """Return whether a client with these roots completes a handshake, at the security level of Linux distributions."""
-    server, client = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+@cache
+def make_server(chain: str) -> ssl.SSLContext:
+    """Return one context for each chain, because a context costs more CPU time than a handshake."""
+    server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     server.set_ciphers("DEFAULT:@SECLEVEL=0")
-    client.set_ciphers("DEFAULT:@SECLEVEL=2")
-    client.set_ecdh_curve(FAST_CURVE)
-    key = case.chain[0].key.private_bytes(
+    key = make_key("ec", "server").private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
-    (directory / "server.pem").write_text(key.decode() + to_pem(case.chain))
-    server.load_cert_chain(directory / "server.pem")
-    client.load_verify_locations(cadata=to_pem(roots))
+    with tempfile.NamedTemporaryFile(buffering=0) as file:
+        file.write(key + chain.encode())
+        server.load_cert_chain(file.name)
+    return server
+
+
+@cache
+def make_client(roots: str) -> ssl.SSLContext:
+    client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    client.set_ciphers("DEFAULT:@SECLEVEL=2")
+    client.set_ecdh_curve(FAST_CURVE)
+    client.load_verify_locations(cadata=roots)
+    return client
+
+
+def openssl_accepts(case: Case, roots: Sequence[Issued]) -> bool:
+    """Return whether a client with these roots completes a handshake, at the security level of Linux distributions."""
+    return shake_hands(make_server(to_pem(case.chain)), make_client(to_pem(roots)), case.host)
+
+
+@cache
+def shake_hands(server: ssl.SSLContext, client: ssl.SSLContext, host: str) -> bool:
     to_client, to_server = ssl.MemoryBIO(), ssl.MemoryBIO()
-    connection = client.wrap_bio(to_client, to_server, server_hostname=case.host)
+    connection = client.wrap_bio(to_client, to_server, server_hostname=host)
     for peer in (connection, server.wrap_bio(to_server, to_client, server_side=True)):
         with suppress(ssl.SSLWantReadError):
             peer.do_handshake()
@@ -285,10 +309,10 @@ def ask_go(cases: Sequence[Case]) -> list[str]:
     return list(json.loads(result.stdout))
 
 
-def test_a_chain_is_valid_if_both_clients_accept_it(cases: list[Case], tmp_path: Path) -> None:
+def test_a_chain_is_valid_if_both_clients_accept_it(cases: list[Case]) -> None:
     wrong, differences, accepted = [], set(), 0
     for case, go_error in zip(cases, ask_go(cases), strict=True):
-        openssl, reason = openssl_accepts(case, case.roots, tmp_path), case.verify().reason
+        openssl, reason = openssl_accepts(case, case.roots), case.verdict.reason
         accepted += not reason
         if (not reason) != (openssl and not go_error):
             wrong.append(f"{case}: OpenSSL accepts: {openssl}. Go: {go_error!r}. The collection: {reason!r}")
@@ -300,18 +324,18 @@ def test_a_chain_is_valid_if_both_clients_accept_it(cases: list[Case], tmp_path:
     assert differences <= GO_ACCEPTS_MORE
 
 
-def test_each_anchor_is_sufficient_without_the_anchors_before_it(cases: list[Case], tmp_path: Path) -> None:
+def test_each_anchor_is_sufficient_without_the_anchors_before_it(cases: list[Case]) -> None:
     """The trust store relies on this when it removes a root."""
     with_alternatives = set()
     for case in cases:
-        roots, verdict = list(case.roots), case.verify()
+        roots, verdict = list(case.roots), case.verdict
         anchors = verdict.anchors if verdict.host_matches else None
         for anchor in anchors or ():
             root = next(root for root in roots if fingerprint(root.certificate) == anchor)
-            assert openssl_accepts(case, [root], tmp_path), str(case)
+            assert openssl_accepts(case, [root]), str(case)
             roots.remove(root)
         if anchors and roots:
-            assert not openssl_accepts(case, roots, tmp_path), str(case)
+            assert not openssl_accepts(case, roots), str(case)
         if anchors and len(anchors) > 1:
             with_alternatives.add(case.situation)
     assert {"same key", "cross-signed root", "same name, cross-signed"} <= with_alternatives

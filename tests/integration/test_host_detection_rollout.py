@@ -7,15 +7,15 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
-from lab.playbook import FEWER_FORKS, ansible_playbook
+from lab.playbook import FEWER_FORKS, Playbook
 
 ROOT = Path(__file__).resolve().parents[2]
+COLLECTION = "ansible_collections/custodes/security_dr"
 SIMULATED_ACTION = """\
 from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
@@ -51,71 +51,55 @@ class Rollout(NamedTuple):
     unfinished: list[str]
 
 
-class Fleet:
-    """Simulate hosts with a copy of the collection in which an action plugin replaces the task on a host."""
+@pytest.fixture(scope="module")
+def collections(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a path with a copy of the collection, in which an action plugin replaces the task on a host."""
+    directory = tmp_path_factory.mktemp("collections")
+    collection = directory / COLLECTION
+    actions = collection / "plugins" / "action"
+    actions.mkdir(parents=True)
+    for subdirectory, excluded in ((Path(), "plugins"), (Path("plugins"), "action"), (Path("plugins", "action"), "")):
+        for path in (ROOT / subdirectory).iterdir():
+            if path.name not in (excluded, ".venv", ".git", "__pycache__"):
+                (collection / subdirectory / path.name).symlink_to(path)
+    (actions / "agent_service.py").write_text(SIMULATED_ACTION)
+    return directory
 
-    def __init__(self, directory: Path) -> None:
-        self.directory = directory
+
+class Fleet:
+    """Simulated hosts."""
+
+    def __init__(self, directory: Path, collections: Path) -> None:
+        self.inventory = directory / "inventory.json"
         self.rollout_directory = directory / "rollout"
-        collection = directory / "collections" / "ansible_collections" / "custodes" / "security_dr"
-        actions = collection / "plugins" / "action"
-        actions.mkdir(parents=True)
-        for subdirectory, excluded in (
-            (Path(), "plugins"),
-            (Path("plugins"), "action"),
-            (Path("plugins", "action"), ""),
-        ):
-            for path in (ROOT / subdirectory).iterdir():
-                if path.name not in (excluded, ".venv", ".git", "__pycache__"):
-                    (collection / subdirectory / path.name).symlink_to(path)
-        (actions / "agent_service.py").write_text(SIMULATED_ACTION)
-        self.playbook = collection / "playbooks" / "deploy_host_detection.yml"
+        self.playbook = Playbook(
+            {"host_detection_rollout_directory": str(self.rollout_directory)},
+            directory / "run",
+            self.inventory,
+            str(collections / COLLECTION / "playbooks" / "deploy_host_detection.yml"),
+            {**FEWER_FORKS, "ANSIBLE_COLLECTIONS_PATH": str(collections), "ANSIBLE_CALLBACK_RESULT_FORMAT": "json"},
+        )
 
     def run(self, outcomes: Sequence[str], *arguments: str, **variables: Any) -> Rollout:
         hosts = {f"app-{number:02}": {"outcome": outcome} for number, outcome in enumerate(outcomes, 1)}
-        inventory = self.directory / "inventory.json"
-        inventory.write_text(json.dumps({"all": {"hosts": hosts, "vars": {"ansible_connection": "local"}}}))
-        extra_vars = {"host_detection_rollout_directory": str(self.rollout_directory), **variables}
-        command = [
-            *ansible_playbook(),
-            "-i",
-            str(inventory),
-            "-e",
-            json.dumps(extra_vars),
-            *arguments,
-            str(self.playbook),
-        ]
-        environment = {
-            **FEWER_FORKS,
-            "PATH": "/usr/bin:/bin",
-            "PYTHONPATH": str(ROOT / "tests"),
-            "HOME": str(self.directory),
-            "LC_ALL": "C.UTF-8",
-            "ANSIBLE_HOME": str(self.directory / ".ansible"),
-            "ANSIBLE_COLLECTIONS_PATH": str(self.directory / "collections"),
-            "ANSIBLE_NOCOLOR": "true",
-            "ANSIBLE_LOCALHOST_WARNING": "false",
-        }
-        result = subprocess.run(
-            command, capture_output=True, text=True, check=False, cwd=self.directory, env=environment
-        )
-        output = result.stdout + result.stderr
+        self.inventory.write_text(json.dumps({"all": {"hosts": hosts, "vars": {"ansible_connection": "local"}}}))
+        result = self.playbook.run(*arguments, **variables)
         summary: dict[str, Any] = {"hosts": {}}
         if self.rollout_directory.exists():
             summary = json.loads((self.rollout_directory / "summary.json").read_text())
         unfinished = self.rollout_directory / "unfinished"
         unfinished_hosts = unfinished.read_text().split() if unfinished.exists() else []
         return Rollout(
-            result.returncode,
-            output,
+            result.rc,
+            result.output,
             {name: host["state"] for name, host in summary["hosts"].items()},
             unfinished_hosts,
         )
 
 
 @pytest.fixture
-def fleet(tmp_path: Path) -> Fleet:
-    return Fleet(tmp_path)
+def fleet(tmp_path: Path, collections: Path) -> Fleet:
+    return Fleet(tmp_path, collections)
 
 
 def test_successful_rollout_runs_in_batches(fleet: Fleet) -> None:

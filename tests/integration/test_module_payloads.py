@@ -14,7 +14,7 @@ import sys
 from pathlib import Path
 
 import ansible_collections.custodes.security_dr as collection
-from integration.run_ansible import Ansible, task
+from integration.run_ansible import Ansible, Task, task
 from lab.playbook import FEWER_FORKS
 from unit.planted_secrets import SECRET, plant_everywhere, read_spec
 
@@ -32,12 +32,19 @@ VALIDATION_ERROR = (
 def test_every_module_starts_and_rejects_unknown_options(ansible: Ansible) -> None:
     """Also plant a secret in every option that can hold one. `run_by_playbook` searches the -vvv output for it."""
     ansible.secrets.append(SECRET)
-    tasks = []
-    for name in MODULES:
-        options = plant_everywhere(read_spec(name), str(ansible.home))
-        tasks.append(task(name)._replace(options={**options, "no_such_option": SECRET}))
-    results = ansible.run_by_playbook(tasks, env=FEWER_FORKS, typed_failures=False)
-    for name, result in zip(MODULES, results, strict=True):
+    options = {
+        name: {**plant_everywhere(read_spec(name), str(ansible.home)), "no_such_option": SECRET} for name in MODULES
+    }
+    # A loop runs in one worker process. With a task for each module, each worker would load Ansible's plugins again.
+    loop = Task(
+        "run_module",
+        {"name": "custodes.security_dr.{{ item }}", "options": "{{ planted[item] }}"},
+        {"loop": MODULES, "vars": {"planted": options}, "ignore_errors": True},
+    )
+    # The loop bypasses the action plugin that meta/runtime.yml assigns to some modules, such as this one.
+    routed = task("vault_generate_root")._replace(options=options["vault_generate_root"])
+    looped, routed_result = ansible.run_by_playbook([loop, routed], env=FEWER_FORKS, typed_failures=False)
+    for name, result in zip([*MODULES, routed.module], [*looped["results"], routed_result], strict=True):
         assert result["failed"] is True, name
         # This message comes from argument validation. A missing import would cause a traceback before that.
         assert re.match(VALIDATION_ERROR, result["msg"]), result

@@ -77,6 +77,7 @@ class Site:
             stack.callback(server.kill)
             server.start()
         for cluster in (self.sealed, self.killed):
+            stack.callback(cluster.destroy)
             cluster.initialize(wait_voters=False)
             cluster.wait_active()
 

@@ -6,11 +6,13 @@
 from __future__ import annotations
 
 import hashlib
+import itertools
 import json
 import random
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from functools import cached_property
@@ -22,20 +24,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader, verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import Report, run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store, StoredSnapshot
 from integration.run_ansible import Ansible, task
 from lab import Lab
+from lab.cloud import SMALL_PART_BYTES
 from lab.faulty import FaultyS3
 from lab.pki import write_private
 from lab.seed import AppRole, fill, seed
 from lab.vault import VaultCluster
 
-LARGE_SNAPSHOT_BYTES = 20 * 2**20
-"""Minimum size in bytes of a snapshot of the large cluster, more than the socket buffers hold."""
-
-TWO_PART_BYTES = 8 * 2**20
-"""Minimum size in bytes of a snapshot of the small cluster, so that its upload has two parts."""
+LARGE_SNAPSHOT_MIB = 12
+"""Minimum size of a snapshot that a test interrupts, more than the socket buffers hold."""
 
 BUCKET = "nightly"
 RETENTION = {"max_age_days": 0, "min_count": 1}
@@ -44,29 +44,44 @@ RETENTION = {"max_age_days": 0, "min_count": 1}
 KILLS = 30
 MIN_RETAINED = 3
 
+_numbers = itertools.count()
+
+
+@pytest.fixture(scope="module", autouse=True)
+def small_parts() -> Iterator[None]:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(s3_upload, "PART", SMALL_PART_BYTES)
+        yield
+
+
+@contextmanager
+def _start_node(lab: Lab, name: str) -> Iterator[VaultCluster]:
+    cluster = lab.cluster(name, nodes=1, awskms=False)
+    cluster.initialize(wait_voters=False)
+    yield cluster
+    cluster.destroy()
+
 
 @pytest.fixture(scope="module")
-def large(lab: Lab) -> VaultCluster:
-    """Return a cluster of one node, for the test that kills it during a download."""
-    cluster = lab.cluster("nightly-large", nodes=1, awskms=False)
-    cluster.initialize(wait_voters=False)
-    cluster.client().sys.enable_secrets_engine("kv", path="kv1", options={"version": "1"})
-    fill(cluster, LARGE_SNAPSHOT_BYTES // 2**20 + 4)
-    return cluster
+def small(lab: Lab) -> Iterator[VaultCluster]:
+    """Return a cluster of one node, which the tests share."""
+    with _start_node(lab, "nightly") as cluster:
+        yield cluster
 
 
-@pytest.fixture(scope="module")
-def small(lab: Lab) -> VaultCluster:
-    """Return a cluster of one node with small snapshots. The last test deletes its data."""
-    cluster = lab.cluster("nightly", nodes=1, awskms=False)
-    cluster.initialize(wait_voters=False)
-    return cluster
+@pytest.fixture
+def disposable(lab: Lab) -> Iterator[VaultCluster]:
+    """Return a cluster of one node with some data, for a test that kills it or deletes its data."""
+    with _start_node(lab, f"nightly-{next(_numbers)}") as cluster:
+        seed(cluster)
+        yield cluster
 
 
 @pytest.fixture(scope="module")
 def login(small: VaultCluster) -> AppRole:
+    """Fill the cluster, so that the upload of its snapshot has several small parts."""
     seeded = seed(small)
-    fill(small, 9, value_kib=64)
+    fill(small, 1, value_kib=64)
     return seeded.snapshot
 
 
@@ -202,7 +217,7 @@ def test_every_destination_has_the_same_verified_snapshot(lab: Lab, run: BackupJ
     stored = lab.moto.s3().head_object(Bucket=BUCKET, Key=f"{bucket.label.rpartition('/')[2]}/{name}")
     assert (stored["ServerSideEncryption"], stored["SSEKMSKeyId"]) == ("aws:kms", lab.moto.key_id)
     assert run.metric('last_run_result{result="success"}') == 1
-    assert run.metric("size_bytes") == report.snapshot["size"] > TWO_PART_BYTES
+    assert run.metric("size_bytes") == report.snapshot["size"] > 2 * SMALL_PART_BYTES
     assert run.metric(f'verified{{destination="{bucket.label}"}}') == 1
     assert run.metrics.stat().st_mode & 0o777 == 0o644
     assert small.client().lookup_token()["data"]["id"], "the backup revoked the root token"
@@ -304,12 +319,14 @@ def test_unavailable_optional_destination_is_a_warning(run: BackupJob) -> None:
 
 
 def test_full_disk_does_not_affect_the_copy_in_the_bucket(run: BackupJob, tiny: Path) -> None:
+    filler = tiny / "fill"
+    filler.write_bytes(bytes(4 * 2**20 - SMALL_PART_BYTES))
     report = run.run(destinations=run.destinations(filesystem={"path": str(tiny)}))
     assert report.result == "failed"
     assert f"[{tiny}] Cannot write {tiny}" in (report.problem or "")
     assert "No space left on device" in (report.problem or "")
     assert [destination["verified"] for destination in report.destinations] == [False, True]
-    assert list(tiny.iterdir()) == []
+    assert list(tiny.iterdir()) == [filler]
 
 
 def test_warns_if_the_metrics_disk_is_full(run: BackupJob, tiny: Path) -> None:
@@ -336,12 +353,12 @@ def test_reports_a_destroyed_secret_id(run: BackupJob, small: VaultCluster) -> N
 
 
 def test_handles_the_loss_of_the_leader_during_the_download(
-    run: BackupJob, large: VaultCluster, monkeypatch: pytest.MonkeyPatch
+    run: BackupJob, disposable: VaultCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    node, vault = large.nodes[0], _as_root(large)
+    node, vault = disposable.nodes[0], _as_root(disposable)
     before = run.run(vault=vault).snapshot
     assert before is not None
-    assert before["size"] > LARGE_SNAPSHOT_BYTES
+    fill(disposable, LARGE_SNAPSHOT_MIB)
 
     class KillingReader(SnapshotReader):
         def feed(self, data: bytes) -> None:
@@ -351,14 +368,17 @@ def test_handles_the_loss_of_the_leader_during_the_download(
     with monkeypatch.context() as patch:
         patch.setattr(backup, "SnapshotReader", KillingReader)
         report = run.run(vault=vault)
-    large.start()
-    large.unseal_all()
-    large.wait_ready_all()
+    disposable.start()
+    disposable.unseal_all()
+    disposable.wait_ready_all()
     assert (report.result, report.snapshot) == ("failed", None)
     assert f"at {node.address}: the connection was lost" in (report.problem or "")
     assert run.names == [[before["name"]]] * 2
     assert not list(Path(run.stores[0].label).glob(".*"))
-    assert run.run(vault=vault).result == "success"
+    after = run.run(vault=vault, destinations=run.destinations(s3={"part_size_mib": 8}))
+    assert after.result == "success"
+    assert after.snapshot is not None
+    assert after.snapshot["size"] > LARGE_SNAPSHOT_MIB * 2**20
 
 
 # ---- the clock
@@ -443,16 +463,20 @@ def test_fetch_skips_a_damaged_snapshot(lab: Lab, ansible: Ansible, run: BackupJ
 # ---- killed runs
 
 
-_RUNNER_SCRIPT = """
-import json, os, signal, sys, time
+_RUNNER_SCRIPT = f"""
+import gc, json, os, signal, sys, time
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import run_job
-import botocore.session, hvac, requests
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import s3_upload
+import conftest  # With its caches, the first run loads botocore's data for all forks.
+s3_upload.PART = {SMALL_PART_BYTES}
 config = json.load(open(sys.argv[1]))
+assert run_job(config, {{}}).ok
+gc.freeze()
 for line in sys.stdin:
     began = time.monotonic()
     child = os.fork()
     if child == 0:
-        os._exit(0 if run_job(config, {}).ok else 1)
+        os._exit(0 if run_job(config, {{}}).ok else 1)
     if float(line) > 0:
         time.sleep(float(line))
         os.kill(child, signal.SIGKILL)
@@ -505,13 +529,13 @@ def test_killed_runs_leave_only_valid_snapshots(run: BackupJob, small: VaultClus
 # ---- new cluster
 
 
-def test_flags_the_snapshot_of_a_reinitialized_vault(run: BackupJob, small: VaultCluster, tmp_path: Path) -> None:
-    good = run.run(vault=_as_root(small)).snapshot
+def test_flags_the_snapshot_of_a_reinitialized_vault(run: BackupJob, disposable: VaultCluster, tmp_path: Path) -> None:
+    good = run.run(vault=_as_root(disposable)).snapshot
     assert good is not None
-    small.wipe_and_start()
-    small.initialize(wait_voters=False)
+    disposable.wipe_and_start()
+    disposable.initialize(wait_voters=False)
     before = run.names
-    report = run.run(vault=_as_root(small))
+    report = run.run(vault=_as_root(disposable))
     assert (report.ok, report.result) == (False, "flagged")
     assert "its Raft index is lower than before" in (report.problem or "")
     assert "it is from another cluster" in (report.problem or "")
@@ -523,6 +547,6 @@ def test_flags_the_snapshot_of_a_reinitialized_vault(run: BackupJob, small: Vaul
     assert [snapshot["name"] for snapshot in fetched.rejected] == [report.snapshot["name"]] * 2
     by_name = fetch(run.stores, report.snapshot["name"], tmp_path, 1, datetime.now(timezone.utc))
     assert "is flagged" in by_name.warnings[0]
-    accepted = run.run(vault=_as_root(small), accept_flagged=True)
+    accepted = run.run(vault=_as_root(disposable), accept_flagged=True)
     assert accepted.result == "success"
-    assert run.run(vault=_as_root(small)).warnings == []
+    assert run.run(vault=_as_root(disposable)).warnings == []

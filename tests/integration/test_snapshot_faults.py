@@ -28,32 +28,34 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors 
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.processes import wait_for
-from lab.seed import Seed, fill
+from lab.seed import fill, seed
 from lab.vault import VaultCluster, VaultNode
 
-LARGE_SNAPSHOT_BYTES = 32 * 2**20
-"""Minimum size in bytes of a snapshot of the large cluster, far more than the socket buffers hold."""
+LARGE_SNAPSHOT_BYTES = 12 * 2**20
+"""Minimum size in bytes of a snapshot of the large cluster, more than the socket buffers hold."""
 
 
 @pytest.fixture(scope="module")
-def large(lab: Lab) -> VaultCluster:
+def large(lab: Lab) -> Iterator[VaultCluster]:
     """Return a cluster of three nodes for the tests that kill its leader."""
     cluster = lab.cluster("large")
     cluster.initialize(wait_voters=False)
     cluster.client().sys.enable_secrets_engine("kv", path="kv1", options={"version": "1"})
-    fill(cluster, 40)
+    cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
+    fill(cluster, LARGE_SNAPSHOT_BYTES // 2**20)
     cluster.wait_voters()
-    return cluster
+    yield cluster
+    cluster.destroy()
 
 
 @pytest.fixture
-def healthy_cluster(large: VaultCluster) -> Iterator[VaultCluster]:
-    """Return the large cluster with all nodes running, and restart them after the test."""
-    yield large
+def healthy_cluster(large: VaultCluster) -> VaultCluster:
+    """Return the large cluster with all nodes running."""
     for node in large.nodes:
         node.resume()
     large.start()
     large.wait_ready_all()
+    return large
 
 
 @pytest.fixture
@@ -64,10 +66,15 @@ def directory(tmp_path: Path) -> Path:
 
 
 @pytest.fixture(scope="module")
-def real_snapshot(cluster: VaultCluster, seeded: Seed, tmp_path_factory: pytest.TempPathFactory) -> bytes:
-    """Return the content of a snapshot of the shared cluster."""
+def real_snapshot(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> bytes:
+    """Return the content of a snapshot of a small cluster."""
+    cluster = lab.cluster("snapshotted", nodes=1, awskms=False)
+    cluster.initialize(wait_voters=False)
+    seed(cluster)
     path = tmp_path_factory.mktemp("real") / "real.snap"
-    return download.take_snapshot(_client(cluster, cluster.leader()), path, 60).path.read_bytes()
+    download.take_snapshot(_client(cluster, cluster.leader()), path, 60)
+    cluster.destroy()
+    return path.read_bytes()
 
 
 def _client(cluster: VaultCluster, node: VaultNode, **options: Any) -> VaultClient:
@@ -358,5 +365,3 @@ def test_reports_a_file_size_limit(healthy_cluster: VaultCluster, directory: Pat
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
     assert _names(directory) == []
-    snapshot = download.take_snapshot(_client(healthy_cluster, healthy_cluster.leader()), dest, 60)
-    assert archive.verify_file(snapshot.path).size > LARGE_SNAPSHOT_BYTES

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import os
 from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
@@ -18,10 +19,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetc
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store
 from botocore.exceptions import ClientError
-from integration.test_snapshot_stores import LARGE, NAME, OLD, PREFIX, SMALL, content, put
-from lab import Lab, archives
+from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, put
+from lab import archives
 from lab.cloud import SeaweedFS
 from lab.faulty import FaultyS3, Refusal, like_backblaze, like_r2
+
+PART_MIB = 5
+"""The smallest part that S3 and SeaweedFS accept."""
+LARGE = os.urandom(PART_MIB * 2**20 + 1000)
+"""Data for two upload parts."""
 
 _numbers = itertools.count()
 
@@ -30,9 +36,12 @@ Open = Callable[..., Store]
 both_sizes = pytest.mark.parametrize("data", [SMALL, LARGE], ids=["in one request", "in parts"])
 
 
-@pytest.fixture
-def s3(lab: Lab) -> SeaweedFS:
-    return lab.seaweedfs
+@pytest.fixture(scope="module")
+def s3(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SeaweedFS]:
+    server = SeaweedFS(tmp_path_factory.mktemp("seaweedfs"))
+    server.start()
+    yield server
+    server.kill()
 
 
 @pytest.fixture
@@ -52,6 +61,7 @@ def make_store(s3: SeaweedFS, bucket: str, **options: Any) -> Store:
         "secret_key": s3.secret_key,
         "server_side_encryption": "AES256",
         "timeout": 60,
+        "part_size_mib": PART_MIB,
     }
     return open_store({**defaults, **options})
 
@@ -67,7 +77,7 @@ def proxy(s3: SeaweedFS) -> Iterator[FaultyS3]:
         yield proxy
 
 
-@both_sizes
+@pytest.mark.parametrize("data", [SMALL, LARGE * 2], ids=["in one request", "in three parts"])
 def test_snapshot_is_read_back_with_its_checksum(s3: SeaweedFS, bucket: str, data: bytes) -> None:
     store = make_store(s3, bucket)
 
@@ -142,14 +152,15 @@ def test_listing_reads_every_page(s3: SeaweedFS, bucket: str, proxy: FaultyS3) -
         for key in (f"{PREFIX}/{name}", f"{PREFIX}/{name}.json"):
             client.put_object(Bucket=bucket, Key=key, Body=b"{}")
     client.put_object(Bucket=bucket, Key=f"{PREFIX}-2/{OLD}", Body=b"{}")
+    store = make_store(s3, bucket, endpoint_url=proxy.endpoint)
 
-    entries = make_store(s3, bucket, endpoint_url=proxy.endpoint).list_snapshots()
+    entries = store.list_snapshots()
 
     assert [stored.name for stored in entries] == names[::-1]
     assert all(stored.has_manifest for stored in entries)
     assert proxy.seen.count("ListObjectsV2") == 2
     proxy.v1_only = True
-    assert make_store(s3, bucket, endpoint_url=proxy.endpoint).list_snapshots() == entries
+    assert store.list_snapshots() == entries
 
 
 @pytest.mark.parametrize(

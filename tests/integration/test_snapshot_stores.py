@@ -13,7 +13,7 @@ import re
 import resource
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
@@ -22,10 +22,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store, unlock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import RefusedError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import make_client
 from lab import Lab
-from lab.cloud import Moto
+from lab.cloud import SMALL_PART_BYTES, Moto
 from lab.faulty import FaultyS3
 
 NAME = "vault-20261124T053000Z.snap"
@@ -33,10 +35,21 @@ OLD = "vault-20261123T053000Z.snap"
 PREFIX = "snapshots/eu"
 
 SMALL = b"a small snapshot" * 1000
-LARGE = os.urandom(2**20) * 20
-"""Data for three upload parts. The last part is smaller than the others."""
+LARGE = os.urandom(SMALL_PART_BYTES * 5 // 2)
+"""Data for three small upload parts. The last part is smaller than the others."""
+DEFAULT_PART_BYTES = s3_upload.PART
 
 _numbers = itertools.count()
+
+
+@pytest.fixture(autouse=True)
+def small_parts(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(s3_upload, "PART", SMALL_PART_BYTES)
+
+
+@pytest.fixture
+def default_parts(small_parts: None, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(s3_upload, "PART", DEFAULT_PART_BYTES)
 
 
 @pytest.fixture
@@ -55,7 +68,7 @@ def faulty(moto: Moto) -> Iterator[FaultyS3]:
         yield proxy
 
 
-def make_store(moto: Moto, bucket: str, **options: Any) -> Store:
+def make_options(moto: Moto, bucket: str, **options: Any) -> dict[str, Any]:
     defaults = {
         "type": "s3",
         "bucket": bucket,
@@ -66,7 +79,24 @@ def make_store(moto: Moto, bucket: str, **options: Any) -> Store:
         "secret_key": moto.secret_key,
         "timeout": 60,
     }
-    return open_store({**defaults, **options})
+    return {**defaults, **options}
+
+
+def make_store(moto: Moto, bucket: str, **options: Any) -> Store:
+    return open_store(make_options(moto, bucket, **options))
+
+
+def open_with_short_pages(options: Mapping[str, Any]) -> Store:
+    """Open a store whose listings have 10 keys per page instead of 1000."""
+    client = make_client(options, timeout=60, retries=3)
+
+    def limit(params: dict[str, Any], **_event: Any) -> None:
+        assert "MaxKeys" not in params, "the store must ask for full pages"
+        params["MaxKeys"] = 10
+
+    for operation in ("ListObjectsV2", "ListObjects"):
+        client.meta.events.register(f"provide-client-params.s3.{operation}", limit)
+    return S3Store(options, client)
 
 
 def put(store: Store, data: bytes, name: str = NAME) -> str:
@@ -229,12 +259,13 @@ def test_no_snapshot_is_overwritten(moto: Moto, bucket: str) -> None:
 
 def test_listing_reads_every_page_and_stays_under_its_prefix(moto: Moto, bucket: str) -> None:
     start = datetime(2020, 1, 1, tzinfo=timezone.utc)
-    names = [f"vault-{start + timedelta(hours=number):%Y%m%dT%H%M%SZ}.snap" for number in range(520)]
+    names = [f"vault-{start + timedelta(hours=number):%Y%m%dT%H%M%SZ}.snap" for number in range(7)]
     keys = [f"{PREFIX}/{name}{suffix}" for name in names for suffix in ("", ".json")]
     keys += [f"{PREFIX}/deeper/{NAME}", f"{PREFIX}-2/{NAME}", f"{PREFIX}/.{NAME}", f"{PREFIX}/notes.txt", NAME]
-    moto.fill_bucket(bucket, keys)
+    for key in keys:
+        moto.s3().put_object(Bucket=bucket, Key=key, Body=b"{}")
     with FaultyS3(moto.endpoint) as proxy:
-        entries = make_store(moto, bucket, endpoint_url=proxy.endpoint).list_snapshots()
+        entries = open_with_short_pages(make_options(moto, bucket, endpoint_url=proxy.endpoint)).list_snapshots()
 
     assert [stored.name for stored in entries] == names[::-1]
     assert all(stored.has_manifest for stored in entries)
@@ -242,6 +273,7 @@ def test_listing_reads_every_page_and_stays_under_its_prefix(moto: Moto, bucket:
     assert len(proxy.seen) == 2
 
 
+@pytest.mark.usefixtures("default_parts")
 def test_memory_does_not_grow_with_the_snapshot(moto: Moto, bucket: str) -> None:
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     block = os.urandom(2**20)
@@ -396,13 +428,15 @@ def test_truncated_read_fails(moto: Moto, bucket: str, faulty: FaultyS3) -> None
         content(store)
 
 
+@pytest.mark.usefixtures("default_parts")
 def test_slow_connection_does_not_time_out(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     """An 8 MiB part takes longer than the 5 s connect timeout."""
     store = make_store(moto, bucket, endpoint_url=faulty.endpoint, retries=0, timeout=30)
     faulty.rate = 1024 * 1024
     faulty.fail("slow", "UploadPart", part=1)
 
-    assert store.checksum_matches(NAME, put(store, LARGE)) is True
+    assert store.checksum_matches(NAME, put(store, os.urandom(8 * 2**20 + 1))) is True
+    assert [request for request in faulty.seen if request.startswith("UploadPart")] == ["UploadPart 1", "UploadPart 2"]
 
 
 def test_missing_snapshot_or_bucket_is_reported(moto: Moto, bucket: str) -> None:

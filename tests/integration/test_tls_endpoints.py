@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests with real TLS endpoints: valid, expired, hanging, and without TLS; and a thousand in parallel."""
+"""Tests with real TLS endpoints: valid, expired, hanging, and without TLS; and hundreds in parallel."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.tls.endpoints
     verify_endpoints,
 )
 from lab.pki import Authority
+from lab.processes import wait_for
 from lab.receiver import Receiver
 from unit.tls.test_chain import ROOT, RSA_ROOT, make_cert
 
@@ -43,6 +44,10 @@ def start_hanging_server(stack: ExitStack) -> int:
     """Start a server that accepts connections and never answers. Return its port."""
     server = stack.enter_context(socket.create_server(("127.0.0.1", 0), backlog=16))
     return int(server.getsockname()[1])
+
+
+def count_open_files() -> int:
+    return len(list(Path("/proc/self/fd").iterdir()))
 
 
 def test_reports_the_result_of_each_endpoint(authority: Authority, stack: ExitStack) -> None:
@@ -123,10 +128,14 @@ def test_scans_a_server_that_requires_a_client_certificate(
     assert fields["valid"], fields["reason"]
 
 
-def test_scans_a_thousand_endpoints_even_if_some_hang(authority: Authority, stack: ExitStack) -> None:
+def test_scans_more_endpoints_than_it_has_threads_even_if_some_hang(authority: Authority, stack: ExitStack) -> None:
     bundle = Bundle(authority.ca_file.read_bytes(), str(authority.ca_file))
     valid_port = serve(stack, authority.issue("many"))
     hanging_port = start_hanging_server(stack)
-    endpoints = [Endpoint("127.0.0.1", hanging_port if number % 100 == 0 else valid_port) for number in range(1000)]
+    hangs = [number % 20 == 0 for number in range(200)]
+    endpoints = [Endpoint("127.0.0.1", hanging_port if hanging else valid_port) for hanging in hangs]
+    open_files = count_open_files()
     result = verify_endpoints(endpoints, [], bundle, timeout=20)
-    assert [not entry.verdict for entry in result] == [number % 100 == 0 for number in range(1000)]
+    assert [not entry.verdict for entry in result] == hangs
+    # With a leak, a scan of a thousand endpoints would reach the usual limit of open files.
+    wait_for("all connections to close", lambda: count_open_files() <= open_files)

@@ -35,7 +35,10 @@ RootSpec = tuple[str, Authority, str]
 # of the rest on deriving keys from the password.
 JVM_OPTIONS = (
     "-J-XX:TieredStopAtLevel=1",
+    "-J-XX:CompileThresholdScaling=8",
     "-J-XX:+UseSerialGC",
+    "-J-XX:-UsePerfData",
+    "-J-Djava.locale.providers=COMPAT",
     "-J-Dkeystore.pkcs12.macIterationCount=2",
     "-J-Dkeystore.pkcs12.certPbeIterationCount=2",
 )

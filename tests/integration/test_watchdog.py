@@ -64,6 +64,8 @@ def site(tmp_path: Path) -> Iterator[Site]:
     with Receiver() as receiver:
         alertmanager = Alertmanager(tmp_path, f"{receiver.http}/alerts")
         prometheus = Prometheus(tmp_path)
+        # Send the alerts at every evaluation. The default is every minute, and the test waits for that twice.
+        prometheus.command.append("--rules.alert.resend-delay=5s")
         prometheus.configure(
             {"prometheus": [f"127.0.0.1:{prometheus.port}"]},
             [RULES],
@@ -88,7 +90,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
             alertmanager.start()
             prometheus.start()
             alerts = f"{alertmanager.url}/api/v2/alerts?filter=alertname%3D%22Watchdog%22"
-            # Prometheus discovers Alertmanager too late for the first alert. Wait for the resend a minute later.
+            # Prometheus discovers Alertmanager too late for the first alert. Wait for the resend.
             wait_for("the Watchdog in Alertmanager", lambda: bool(requests.get(alerts, timeout=5).json()), 120)
             yield Site(prometheus, alertmanager, receiver, command)
         finally:
@@ -105,7 +107,7 @@ def test_notifies_the_webhook_of_failures_silences_and_recoveries(site: Site) ->
     site.alertmanager.kill()
     site.until(("new", "main"), 120)
     site.alertmanager.start()
-    # The restarted Alertmanager has no alerts until Prometheus resends them, which happens every minute.
+    # The restarted Alertmanager has no alerts until Prometheus resends them.
     site.until(("resolved", "main"), 120)
     assert len(site.events()) == 4
     silence = {

@@ -8,16 +8,11 @@ Other accounts on this machine can connect to these servers, so each server acce
 
 from __future__ import annotations
 
-import http.client
 import secrets
 import sys
-from collections.abc import Iterable, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 from functools import cached_property
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote
 
 import boto3
 import requests
@@ -25,9 +20,12 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
 from .binaries import SEAWEEDFS, binary
-from .processes import LabError, Server, free_port
+from .processes import Server, free_port
 
 _REGION = "eu-central-1"
+
+SMALL_PART_BYTES = 256 * 1024
+"""The smallest part of an upload that the lab's moto accepts. S3 needs 5 MiB, which takes long to hash."""
 
 
 class S3Server(Server):
@@ -97,7 +95,7 @@ class Moto(S3Server):
         self.endpoint = f"http://{address}:{port}"
         # -I prevents the modules in this directory from shadowing other modules with the same name.
         command = [sys.executable, "-I", str(Path(__file__).with_name("moto_server.py")), address, str(port)]
-        env = {"LAB_ACCESS_KEY": self.access_key}
+        env = {"LAB_ACCESS_KEY": self.access_key, "S3_UPLOAD_PART_MIN_SIZE": str(SMALL_PART_BYTES)}
         super().__init__("moto", command, directory, ready=self._answers, env=env)
 
     def create_kms_key(self) -> str:
@@ -108,24 +106,6 @@ class Moto(S3Server):
     def key_id(self) -> str:
         """ID of the default key of all clusters, created on first use."""
         return self.create_kms_key()
-
-    def fill_bucket(self, name: str, keys: Iterable[str], content: bytes = b"{}") -> None:
-        """Write thousands of identical small objects quickly, without signatures, which moto does not verify."""
-        headers = self._unsigned()
-        address = self.endpoint.removeprefix("http://")
-
-        def put(batch: Sequence[str]) -> None:
-            with closing(http.client.HTTPConnection(address, timeout=60)) as connection:
-                for key in batch:
-                    connection.request("PUT", f"/{name}/{quote(key)}", content, headers)
-                    response = connection.getresponse()
-                    response.read()
-                    if response.status != 200:
-                        raise LabError(f"Cannot write {key} to moto: HTTP {response.status}")
-
-        all_keys = list(keys)
-        with ThreadPoolExecutor(4) as pool:
-            list(pool.map(put, (all_keys[start::4] for start in range(4))))
 
     def _unsigned(self) -> dict[str, str]:
         credential = f"Credential={self.access_key}/20260101/{self.region}/s3/aws4_request"

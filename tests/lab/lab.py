@@ -14,7 +14,7 @@ from functools import cached_property
 from pathlib import Path
 from types import TracebackType
 
-from .cloud import Moto, SeaweedFS
+from .cloud import Moto
 from .loki import Loki
 from .pki import Authority
 from .postgres import Postgres
@@ -60,14 +60,6 @@ class Lab:
         return moto
 
     @cached_property
-    def seaweedfs(self) -> SeaweedFS:
-        """A real S3 server, started on first use."""
-        seaweedfs = SeaweedFS(self.directory / "seaweedfs")
-        self._stops.append(seaweedfs.stop)
-        seaweedfs.start()
-        return seaweedfs
-
-    @cached_property
     def postgres(self) -> Postgres:
         """PostgreSQL, started on first use."""
         postgres = Postgres(self.directory / "postgres", self.address)
@@ -92,9 +84,9 @@ class Lab:
         return receiver
 
     def cluster(
-        self, name: str = "vault", *, nodes: int = 3, awskms: bool = True, key_id: str | None = None
+        self, name: str = "vault", *, nodes: int = 3, awskms: bool = True, key_id: str | None = None, start: bool = True
     ) -> VaultCluster:
-        """Start an uninitialized Vault cluster, sealed by the KMS of this lab or by Shamir shares."""
+        """Return an uninitialized Vault cluster, sealed by the KMS of this lab or by Shamir shares."""
         cluster = VaultCluster(
             self.directory / name,
             self.authority,
@@ -104,7 +96,8 @@ class Lab:
             name=name,
         )
         self._stops.append(cluster.stop)
-        cluster.start()
+        if start:
+            cluster.start()
         return cluster
 
     def inventory(self, cluster: VaultCluster) -> Path:

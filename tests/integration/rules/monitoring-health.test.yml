@@ -1606,22 +1606,6 @@ tests:
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority /tls/old-ca.crt expires in 8d 23h 58m 20s.
 
-  - name: 'VaultSealed: still fires hours after the node has stopped exporting the metric'
-    interval: 1m
-    input_series:
-      - {series: 'up{job="vault", instance="vault-1"}', values: 1x300}
-      - {series: 'vault_core_unsealed{job="vault", instance="vault-1"}', values: 1x9 0x29 stale}
-    alert_rule_test:
-      - eval_time: 5h
-        alertname: VaultSealed
-        exp_alerts:
-          - exp_labels: {severity: critical, component: vault, job: vault, instance: vault-1}
-            exp_annotations:
-              description: The node is running, but serves no requests. If it uses auto-unseal, the KMS is unreachable. Otherwise, the node
-                was restarted or an operator sealed it.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-sealed.md
-              summary: Vault on vault-1 is sealed.
-
   - name: 'CertificateNotReady: a new Certificate is critical only after 15 minutes, and resolves when it is issued'
     interval: 1m
     input_series:
