@@ -13,13 +13,14 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
+from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.binaries import vault_binary
-from lab.playbook import FORKED_MODULES, Origin, Playbook, make_origin, take_snapshot
+from lab.playbook import FORKED_MODULES, Finished, Origin, Playbook, make_origin, take_snapshot
 from lab.processes import free_port, wait_for
 from lab.vault import audit_stanza
 
@@ -27,16 +28,25 @@ AUDIT_HCL = 'audit "file" "main" { description = "lab", options { file_path = "%
 SECRET_KEY = "lab-secret-key"
 
 
+class Escrowed(NamedTuple):
+    """A successful run of the playbook: its module options, its output and its escrow snapshot."""
+
+    options: dict[str, Any]
+    run: Finished
+    snapshot: Path
+
+
 @pytest.fixture(scope="module")
 def lab() -> Iterator[Lab]:
-    """Start a separate lab, because a test kills its KMS."""
+    """Start a separate lab, because a test makes its KMS unavailable."""
     with Lab() as running:
         yield running
 
 
 @pytest.fixture(scope="module")
-def origin(lab: Lab) -> Iterator[Origin]:
-    origin = make_origin(lab, nodes=1)
+def origin(lab: Lab) -> Origin:
+    """Return a stopped source cluster and its snapshot."""
+    origin = make_origin(lab, nodes=1, database=False)
     # Every cluster that is restored from the snapshot also starts this audit device.
     audit_options = {"file_path": str(lab.directory / "audit.log")}
     if origin.cluster.server.product == "Vault":
@@ -45,15 +55,29 @@ def origin(lab: Lab) -> Iterator[Origin]:
         origin.cluster.configure(audit=audit_stanza(lab.directory))
         origin.cluster.restart()
     snapshot = take_snapshot(origin.cluster, lab.directory / "audited")
-    yield replace(origin, snapshot=snapshot)
     origin.cluster.stop()
+    return replace(origin, snapshot=snapshot)
 
 
 @pytest.fixture
 def options(lab: Lab, origin: Origin, tmp_path: Path) -> dict[str, Any]:
-    """Return the module options for this source cluster."""
+    return make_options(lab, origin, tmp_path)
+
+
+@pytest.fixture(scope="module")
+def escrowed(lab: Lab, origin: Origin, tmp_path_factory: pytest.TempPathFactory) -> Escrowed:
+    """Run the playbook once. Tests must not change its store."""
+    options = make_options(lab, origin, tmp_path_factory.mktemp("escrowed"))
+    run = playbook(origin, options).run("-vvv")
+    assert run.rc == 0, run.output
+    [snapshot] = Path(options["stores"][0]["path"]).glob("*.snap")
+    return Escrowed(options, run, snapshot)
+
+
+def make_options(lab: Lab, origin: Origin, directory: Path) -> dict[str, Any]:
+    """Return the module options for this source cluster, with an empty store and work directory."""
     for name in ("escrow", "work"):
-        (tmp_path / name).mkdir()
+        (directory / name).mkdir()
     return {
         "snapshot": str(origin.snapshot),
         "key_shares": list(origin.keys[: origin.threshold]),
@@ -61,8 +85,8 @@ def options(lab: Lab, origin: Origin, tmp_path: Path) -> dict[str, Any]:
         "seal_options": origin.cluster.seal[origin.cluster.seal_type],
         "extra_config": AUDIT_HCL % lab.directory if origin.cluster.server.product == "OpenBao" else "",
         "seal_credentials": {"access_key": lab.moto.access_key, "secret_key": SECRET_KEY},
-        "stores": [{"type": "filesystem", "path": str(tmp_path / "escrow")}],
-        "work_directory": str(tmp_path / "work"),
+        "stores": [{"type": "filesystem", "path": str(directory / "escrow")}],
+        "work_directory": str(directory / "work"),
         "canaries": [origin.seed.canary, origin.seed.canary_v1],
         "vault_binary": str(vault_binary()),
     }
@@ -109,39 +133,39 @@ def test_a_host_that_reaches_a_database_is_refused(lab: Lab, options: dict[str, 
     assert_nothing_left(options)
 
 
-def test_too_few_key_shares_create_no_escrow_snapshot(
-    origin: Origin, options: dict[str, Any], ansible: Ansible
-) -> None:
-    result = ansible.one("vault_escrow_snapshot", **{**options, "key_shares": list(origin.keys[:1])})
-    assert result["msg"].startswith("Migrate the seal to Shamir: 1 key shares were given, but 2 are needed.")
-    assert_nothing_left(options)
-
-
 def test_a_missing_canary_creates_no_escrow_snapshot(options: dict[str, Any], ansible: Ansible) -> None:
     result = ansible.one("vault_escrow_snapshot", **{**options, "canaries": ["secret/nowhere"]})
     assert "not every canary is readable: The secret secret/nowhere does not exist at" in result["msg"]
     assert_nothing_left(options)
 
 
-@pytest.mark.parametrize("number", ["SIGTERM", "SIGKILL"])
-def test_a_killed_run_leaves_no_process_and_the_next_run_removes_its_data(
-    lab: Lab, origin: Origin, options: dict[str, Any], ansible: Ansible, tmp_path: Path, number: str
-) -> None:
-    run = playbook(lab, origin, options).start()
+def kill_the_module(origin: Origin, options: dict[str, Any], number: signal.Signals) -> None:
+    """Start the playbook, and send the signal to its module while an ephemeral node runs."""
+    run = playbook(origin, options).start()
     wait_for("an ephemeral node runs", lambda: bool(find_vault_pids(options["work_directory"])))
     [vault] = find_vault_pids(options["work_directory"])
     module = int(Path(f"/proc/{vault}/stat").read_text().rpartition(")")[2].split()[1])
-    os.kill(module, signal.Signals[number])
+    os.kill(module, number)
     assert run.finish().rc != 0
-    assert find_vault_pids(options["work_directory"]) == []
-    leftovers = list(Path(options["work_directory"]).iterdir())
-    assert len(leftovers) == (number == "SIGKILL")
-    result = ansible.one("vault_escrow_snapshot", **{**options, "key_shares": list(origin.keys[:1])})
-    assert "2 are needed" in result["msg"]
+
+
+def test_a_terminated_run_leaves_no_process_and_no_data(origin: Origin, options: dict[str, Any]) -> None:
+    kill_the_module(origin, options, signal.SIGTERM)
     assert_nothing_left(options)
 
 
-def playbook(lab: Lab, origin: Origin, options: dict[str, Any]) -> Playbook:
+def test_a_run_with_too_few_key_shares_creates_nothing_and_removes_the_data_of_a_killed_run(
+    origin: Origin, options: dict[str, Any], ansible: Ansible
+) -> None:
+    kill_the_module(origin, options, signal.SIGKILL)
+    assert find_vault_pids(options["work_directory"]) == []
+    assert len(list(Path(options["work_directory"]).iterdir())) == 1
+    result = ansible.one("vault_escrow_snapshot", **{**options, "key_shares": list(origin.keys[:1])})
+    assert result["msg"].startswith("Migrate the seal to Shamir: 1 key shares were given, but 2 are needed.")
+    assert_nothing_left(options)
+
+
+def playbook(origin: Origin, options: dict[str, Any]) -> Playbook:
     """Return the playbook with the options of an operator."""
     binary = Path(options["vault_binary"])
     return Playbook(
@@ -163,47 +187,62 @@ def playbook(lab: Lab, origin: Origin, options: dict[str, Any]) -> Playbook:
     )
 
 
-@pytest.mark.both_products
-def test_recover_a_cluster_after_the_loss_of_its_kms(
-    lab: Lab, origin: Origin, options: dict[str, Any], ansible: Ansible, tmp_path: Path
-) -> None:
-    escrow = Path(options["stores"][0]["path"])
-    escrow_run = playbook(lab, origin, options).run("-vvv")
-    assert escrow_run.rc == 0, escrow_run.output
-    assert [word for word in (*options["key_shares"], SECRET_KEY) if word in escrow_run.output] == []
-    assert_nothing_left(options, file_count=2)
-    assert "This host might be able to reach other systems" in escrow_run.flat_output
+def read_manifest(snapshot: Path) -> Any:
+    return json.loads(snapshot.with_name(f"{snapshot.name}.json").read_text())
 
-    # The escrow snapshot has the source snapshot's timestamp, and "-escrow" in its name. A second run changes nothing.
-    [snapshot] = escrow.glob("*.snap")
-    manifest = json.loads(snapshot.with_name(f"{snapshot.name}.json").read_text())
-    source = json.loads(origin.snapshot.with_name(f"{origin.snapshot.name}.json").read_text())
-    assert snapshot.name == origin.snapshot.name.replace(f"{origin.cluster.name}-", f"{origin.cluster.name}-escrow-")
+
+@pytest.mark.both_products
+def test_the_playbook_leaves_nothing_behind_and_shows_no_secret(escrowed: Escrowed) -> None:
+    assert [word for word in (*escrowed.options["key_shares"], SECRET_KEY) if word in escrowed.run.output] == []
+    assert_nothing_left(escrowed.options, file_count=2)
+    assert "This host might be able to reach other systems" in escrowed.run.flat_output
+
+
+@pytest.mark.both_products
+def test_the_escrow_snapshot_has_the_name_and_time_of_its_source(origin: Origin, escrowed: Escrowed) -> None:
+    manifest, source, name = read_manifest(escrowed.snapshot), read_manifest(origin.snapshot), origin.cluster.name
+    assert escrowed.snapshot.name == origin.snapshot.name.replace(f"{name}-", f"{name}-escrow-")
     assert manifest["taken_at"] == source["taken_at"]
     assert manifest["seal_type"] == "shamir" != source["seal_type"]
-    assert manifest["escrow_of"] == {name: source[name] for name in ("sha256", "index")}
-    check_run, rerun = ansible.run([task("vault_escrow_snapshot", check=check, **options) for check in (True, False)])
-    assert [check_run["changed"], rerun["changed"], rerun["name"]] == [False, False, snapshot.name]
-    assert [canary["path"] for canary in rerun["canaries"]] == options["canaries"], "verified again"
+    assert manifest["escrow_of"] == {field: source[field] for field in ("sha256", "index")}
 
-    # Every node and the KMS are lost.
-    origin.cluster.stop()
-    lab.moto.kill()
-    shamir = lab.cluster("shamir", awskms=False)
+
+def test_a_second_run_verifies_the_escrow_snapshot_and_changes_nothing(escrowed: Escrowed, ansible: Ansible) -> None:
+    options = escrowed.options
+    check_run, rerun = ansible.run([task("vault_escrow_snapshot", check=check, **options) for check in (True, False)])
+    assert [check_run["changed"], rerun["changed"], rerun["name"]] == [False, False, escrowed.snapshot.name]
+    assert [canary["path"] for canary in rerun["canaries"]] == options["canaries"]
+
+
+@pytest.mark.openbao
+def test_the_audit_stanzas_are_required_and_kept(escrowed: Escrowed, ansible: Ansible) -> None:
+    assert read_manifest(escrowed.snapshot)["audit_stanzas"] == ['audit "file" "main"']
+    refusal = ansible.one("vault_escrow_snapshot", **{**escrowed.options, "extra_config": ""})
+    assert "OpenBao would remove the audit devices" in refusal["msg"]
+
+
+@pytest.mark.both_products
+def test_recover_a_cluster_after_the_loss_of_its_kms(
+    lab: Lab, origin: Origin, escrowed: Escrowed, ansible: Ansible, tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
+    options, escrow = escrowed.options, shutil.copytree(escrowed.snapshot.parent, tmp_path / "escrow")
+    lab.moto.pause()
+    request.addfinalizer(lab.moto.resume)
+    # The second node joins after the restore.
+    shamir = lab.cluster("shamir", nodes=2, awskms=False, start=False)
+    request.addfinalizer(shamir.stop)
     if options["extra_config"]:
-        assert manifest["audit_stanzas"] == ['audit "file" "main"']
-        refusal = ansible.one("vault_escrow_snapshot", **{**options, "extra_config": ""})
-        assert "OpenBao would remove the audit devices" in refusal["msg"]
         shamir.configure(audit=audit_stanza(lab.directory))
-        shamir.wipe_and_start()
+    shamir.start()
 
     # The directory also has a newer snapshot that needs the KMS.
     now = datetime.now(timezone.utc)
     newer = escrow / f"prod-{now:%Y%m%dT%H%M%SZ}.snap"
     shutil.copy2(origin.snapshot, newer)
     newer.with_name(f"{newer.name}.json").write_text(
-        json.dumps({**source, "name": newer.name, "taken_at": now.isoformat()})
+        json.dumps({**read_manifest(origin.snapshot), "name": newer.name, "taken_at": now.isoformat()})
     )
+    assert "you need an escrow snapshot, and this snapshot is not one" in preflight_refusal(ansible, shamir, escrow)
     recovery = Playbook(
         {
             "vault_recovery_snapshot": str(escrow),
@@ -218,12 +257,9 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
         lab.inventory(shamir),
         env=FORKED_MODULES,
     )
-    refused = recovery.run(vault_recovery_seal="")
-    assert refused.rc != 0
-    assert "you need an escrow snapshot, and this snapshot is not one" in refused.flat_output
     result = recovery.run()
     assert result.rc == 0, result.output
-    assert result.record["snapshot"]["path"] == str(snapshot)
+    assert result.record["snapshot"]["path"] == str(escrow / escrowed.snapshot.name)
     for node in shamir.nodes:
         client = shamir.client(node, origin.root_token)
         assert client.read("secret/data/dr/canary")["data"]["data"] == origin.seed.value

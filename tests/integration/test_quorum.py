@@ -53,7 +53,7 @@ class QuorumLoss:
             shutil.rmtree(node.data)
             node.data.mkdir(mode=0o700)
 
-    def playbook(self, directory: Path, *lost: VaultNode, env: Mapping[str, str] | None = None) -> Playbook:
+    def playbook(self, directory: Path, *lost: VaultNode, env: Mapping[str, str] = FORKED_MODULES) -> Playbook:
         """Return the recovery playbook. It reads the canaries with a root token from key shares (Vault) or a login."""
         origin, role = self.origin, self.origin.seed.recovery
         login = {"auth_method": "approle", "role_id": role.role_id, "secret_id": role.secret_id}
@@ -68,7 +68,7 @@ class QuorumLoss:
             directory / "quorum",
             origin.inventory,
             name="playbooks/recover_vault_quorum.yml",
-            env=env or {},
+            env=env,
         )
 
     def run_preflight(
@@ -145,7 +145,7 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(kms_cluster: Quor
     pid = loss.survivor.pid
     for node in loss.lost:
         node.kill()
-    run = loss.playbook(tmp_path, *loss.lost, env=FORKED_MODULES).start()
+    run = loss.playbook(tmp_path, *loss.lost).start()
     run.wait_for_task("Show the planned steps")
     run.pause()
     cluster.start()
@@ -186,13 +186,13 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     assert "In vault_quorum_lost: " + loss.names(first_lost)[0] in loss.run_preflight(ansible, first_lost)["msg"]
     assert loss.run_preflight(ansible, first_lost, second_lost)["action"] == "recover"
 
-    refused = loss.playbook(tmp_path, env=FORKED_MODULES).run("-v")
+    refused = loss.playbook(tmp_path).run("-v")
     assert refused.rc == 2, refused.output
     assert "In vault_quorum_lost: nothing" in refused.flat_output
     first, second = sorted(loss.names(first_lost, second_lost))
     assert f"Unresponsive or empty nodes: {first}, {second}." in refused.flat_output
     loss.assert_untouched(pid)
-    check_run = loss.playbook(tmp_path, first_lost, second_lost, env=FORKED_MODULES).run("--check")
+    check_run = loss.playbook(tmp_path, first_lost, second_lost).run("--check")
     assert check_run.rc == 0, check_run.output
     loss.assert_untouched(pid)
 
@@ -201,8 +201,9 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
 def test_recover_after_the_loss_of_two_nodes_and_their_data(kms_cluster: QuorumLoss, tmp_path: Path) -> None:
     loss, origin = kms_cluster, kms_cluster.origin
     loss.destroy_nodes()
-    run = loss.playbook(tmp_path, *loss.lost)
-    result = run.run()
+    # One recovery uses an unmodified Ansible. That costs twice the CPU time, so the other product does not repeat it.
+    env = {} if origin.cluster.server.product == "OpenBao" else FORKED_MODULES
+    result = loss.playbook(tmp_path, *loss.lost, env=env).run()
     assert result.rc == 0, result.output
     assert [key for key in (*origin.keys, origin.root_token) if key in result.output] == []
     loss.assert_recovered()
@@ -211,7 +212,7 @@ def test_recover_after_the_loss_of_two_nodes_and_their_data(kms_cluster: QuorumL
     [backup] = loss.survivor.data.glob("custodes-backup-*")
     assert (backup / "vault.db").is_file()
     assert not (loss.survivor.data / "raft" / "peers.json").exists()
-    rerun = run.run()
+    rerun = loss.playbook(tmp_path, *loss.lost).run()
     assert rerun.rc == 0, rerun.output
     assert "Every node is serving requests. There is nothing to recover." in rerun.flat_output
 
@@ -241,7 +242,7 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible
     cluster.wait_ready_all()
     for node in shamir.lost:
         node.kill()
-    run = shamir.playbook(tmp_path, *shamir.lost, env=FORKED_MODULES)
+    run = shamir.playbook(tmp_path, *shamir.lost)
     for step in STEPS:
         started = run.start()
         started.wait_for_task(step)

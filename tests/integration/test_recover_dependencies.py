@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 import shutil
-from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -20,13 +19,6 @@ from lab import Lab
 from lab.backup import RECOVERY_ROLE, back_up, documented_recovery_policy, rekey
 from lab.playbook import FORKED_MODULES, Origin, Playbook, make_origin
 from lab.processes import free_port, wait_for
-
-
-@pytest.fixture
-def lab() -> Iterator[Lab]:
-    """Give each test its own lab, because the tests change its database."""
-    with Lab() as running:
-        yield running
 
 
 def recovery(origin: Origin, directory: Path) -> Playbook:
@@ -41,8 +33,11 @@ def recovery(origin: Origin, directory: Path) -> Playbook:
     return replace(playbook, env=FORKED_MODULES)
 
 
-def test_reports_a_rekey_and_a_lost_audit_directory_before_the_restore(lab: Lab, tmp_path: Path) -> None:
-    origin = make_origin(lab, nodes=1, awskms=False, database=False)
+def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_upload(
+    lab: Lab, tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
+    origin = make_origin(lab, "rekeyed", nodes=1, awskms=False, database=False)
+    request.addfinalizer(origin.cluster.stop)
     cluster, client, playbook = origin.cluster, origin.cluster.client(), recovery(origin, tmp_path)
     cluster.configure(unsafe_allow_api_audit_creation=True)
     cluster.stop()
@@ -63,6 +58,8 @@ def test_reports_a_rekey_and_a_lost_audit_directory_before_the_restore(lab: Lab,
     assert f"to {before.snapshot['name']}. Keep the previous key shares" in warning
     assert f'newest="{before.snapshot["name"]}"' in (tmp_path / "metrics.prom").read_text()
 
+    # The server writes an uploaded snapshot to this directory.
+    cluster.nodes[0].env["TMPDIR"] = str(tmp_path / "missing")
     cluster.wipe_and_start()
     shutil.rmtree(tmp_path / "lost")
     (tmp_path / "lost").touch()
@@ -73,15 +70,28 @@ def test_reports_a_rekey_and_a_lost_audit_directory_before_the_restore(lab: Lab,
     assert not any(key in refused.output for key in new_keys)
     assert cluster.nodes[0].health() == 501
 
+    record = playbook.run(vault_recovery_snapshot=old).record
+    assert "The leader refused the snapshot" in record["problem"]
+    assert record["restore"] is None
+
+    # A run that is killed during the upload leaves this state. The restart seals the node, as a restore would.
+    Journal.load(playbook.directory).record_facts(restore="begun")
+    (tmp_path / "missing").mkdir()
+    cluster.stop()
+    cluster.start()
     finished = playbook.run(vault_recovery_snapshot=old)
+    assert finished.rc == 0, finished.output
     assert "Status: recovered, ACTION REQUIRED" in finished.flat_output, finished.output
     [problem] = finished.record["postcheck"]["problems"]
     assert "audit device lost/ is enabled but not running" in problem
     assert finished.record["postcheck"]["unchecked"] == []
 
 
-def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(lab: Lab, tmp_path: Path) -> None:
-    origin = make_origin(lab, nodes=1)
+def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
+    lab: Lab, tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
+    origin = make_origin(lab, "leases", nodes=1)
+    request.addfinalizer(origin.cluster.stop)
     if not origin.seed.dynamic_canaries:
         pytest.skip("this build of the server has no database engine")
     cluster, client, playbook = origin.cluster, origin.cluster.client(), recovery(origin, tmp_path)
@@ -125,29 +135,14 @@ def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(lab: La
     assert not any(secret in created.output for secret in (*origin.keys, login["vault_recovery_auth"]["secret_id"]))
     assert client.list("auth/token/accessors")["data"] == accessors
 
-    lab.postgres.query(f"ALTER ROLE {lab.postgres.user} PASSWORD 'rotated-after-the-snapshot'")
+    def set_password(password: str) -> None:
+        lab.postgres.query(f"ALTER ROLE {lab.postgres.user} PASSWORD '{password}'")
+
+    # Other tests use the same database.
+    request.addfinalizer(lambda: set_password(lab.postgres.password))
+    set_password("rotated-after-the-snapshot")
     finished = playbook.run(**login)
     assert finished.rc == 0, finished.output
     revoked, connection = finished.record["postcheck"]["problems"]
     assert "1 of 2 were revoked" in revoked
     assert "password authentication failed" in connection
-
-
-def test_restart_after_an_interrupted_upload_is_not_mistaken_for_a_restore(lab: Lab, tmp_path: Path) -> None:
-    origin = make_origin(lab, nodes=1, awskms=False, database=False)
-    playbook, node = recovery(origin, tmp_path), origin.cluster.nodes[0]
-    back_up(origin.cluster.client(), node.ca_file, tmp_path)
-    origin.cluster.destroy()
-    # The server writes an uploaded snapshot to this directory.
-    node.env = {**node.env, "TMPDIR": str(tmp_path / "missing")}
-    origin.cluster.start()
-    refused = playbook.run().record
-    assert "The leader refused the snapshot" in refused["problem"]
-    assert refused["restore"] is None
-    # A run that is killed during the upload leaves this state.
-    Journal.load(playbook.directory).record_facts(restore="begun")
-    (tmp_path / "missing").mkdir()
-    origin.cluster.stop()
-    origin.cluster.start()
-    finished = playbook.run()
-    assert finished.rc == 0, finished.output

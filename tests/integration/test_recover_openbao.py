@@ -6,15 +6,17 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
 
+import hvac
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.approle import SNAPSHOT_POLICY
+from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.playbook import FORKED_MODULES, Origin, Playbook, make_origin, take_snapshot
@@ -25,10 +27,15 @@ pytestmark = pytest.mark.openbao
 
 
 @pytest.fixture
-def lab() -> Iterator[Lab]:
-    """Give each test its own lab, which stops its clusters."""
-    with Lab() as running:
-        yield running
+def start(lab: Lab, request: pytest.FixtureRequest) -> Callable[..., Origin]:
+    """Return a function that starts a source cluster. The cluster stops when the test ends."""
+
+    def start_origin(name: str, **options: Any) -> Origin:
+        origin = make_origin(lab, name, database=False, **options)
+        request.addfinalizer(origin.cluster.stop)
+        return origin
+
+    return start_origin
 
 
 def recovery(origin: Origin, directory: Path, **variables: Any) -> Playbook:
@@ -42,8 +49,8 @@ def serves_reads(node: VaultNode, token: str) -> bool:
     return requests.get(url, headers=headers, verify=node.ca_file, allow_redirects=False, timeout=30).status_code == 200
 
 
-def test_recovery_does_not_succeed_while_a_standby_is_stale(lab: Lab, tmp_path: Path) -> None:
-    origin = make_origin(lab, database=False)
+def test_recovery_does_not_succeed_while_a_standby_is_stale(start: Callable[..., Origin], tmp_path: Path) -> None:
+    origin = start("stale-standby", nodes=2)
     cluster = origin.cluster
     cluster.configure(disable_standby_reads=None)
     cluster.wipe_and_start()
@@ -71,8 +78,23 @@ def test_recovery_does_not_succeed_while_a_standby_is_stale(lab: Lab, tmp_path: 
         assert "kv1/" in node.client(origin.root_token).read("sys/internal/ui/mounts")["data"]["secret"]
 
 
-def test_nodes_need_the_audit_stanzas_and_no_self_initialization(lab: Lab, ansible: Ansible, tmp_path: Path) -> None:
-    origin = make_origin(lab, nodes=1, database=False)
+def add_sealed_namespace(client: hvac.Client, password: str) -> str:
+    """Create the namespace `team` with its own seal, a canary and the user `dr`. Return its unseal key."""
+    created = client.write("sys/namespaces/team", seal='seal "shamir" { shares = 1, threshold = 1 }')
+    [key] = created["data"]["key_shares"]
+    client.write("sys/namespaces/team/unseal", key=key)
+    client.write("team/sys/mounts/kv", type="kv")
+    client.write("team/kv/canary", value="x")
+    client.write("team/sys/policies/acl/read", policy='path "kv/*" { capabilities = ["read"] }')
+    client.write("team/sys/auth/userpass", type="userpass")
+    client.write("team/auth/userpass/users/dr", password=password, policies="read")
+    return str(key)
+
+
+def test_recovery_needs_the_audit_stanzas_and_the_key_of_a_sealed_namespace(
+    start: Callable[..., Origin], ansible: Ansible, tmp_path: Path
+) -> None:
+    origin = start("stanzas", nodes=1)
     cluster, client = origin.cluster, origin.cluster.client()
     connection = {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file)}
     refusal = ansible.one("vault_audit_file", **connection, token=origin.root_token, file_path="stdout")
@@ -80,18 +102,37 @@ def test_nodes_need_the_audit_stanzas_and_no_self_initialization(lab: Lab, ansib
     cluster.configure(audit=audit_stanza(tmp_path))
     cluster.restart()
     audit_hash = client.write("sys/audit-hash/main", input="x")["hash"]
+    namespace_key = add_sealed_namespace(client, origin.seed.password)
     client.sys.create_or_update_policy("backup", SNAPSHOT_POLICY)
     token = client.auth.token.create(policies=["backup"], no_default_policy=True)["auth"]["client_token"]
-    snapshot = ansible.one("vault_raft_snapshot", **connection, token=token, dest=str(tmp_path))["path"]
+    settings = {"ADDR": cluster.addresses[0], "CACERT": str(cluster.ca_file), "TOKEN": token, "NAMESPACE": "team"}
+    backup, read = ansible.run(
+        [
+            task("vault_raft_snapshot", dest=str(tmp_path)),
+            task("vault_secret_info", path="kv/canary", namespace="", secret_namespace="team", token=origin.root_token),
+        ],
+        env={f"BAO_{name}": value for name, value in settings.items()}
+        | {f"VAULT_{name}": "wrong" for name in settings},
+    )
+    assert read["readable"] is True
     without_manifest = take_snapshot(cluster, tmp_path / "bare", manifest=False)
-    playbook = recovery(origin, tmp_path, login=origin.seed.recovery, vault_recovery_snapshot=snapshot)
+    playbook = recovery(
+        origin,
+        tmp_path,
+        vault_recovery_snapshot=backup["path"],
+        vault_recovery_namespace="team",
+        vault_recovery_canaries=["kv/canary"],
+        vault_recovery_auth={"auth_method": "userpass", "username": "dr", "password": origin.seed.password},
+    )
 
+    # The new node initializes itself.
     request = {"operation": "update", "path": "sys/mounts/new", "data": {"type": "kv"}}
     cluster.configure(audit=None, initialize=[{"first": {"request": [{"mount": request}]}}])
     cluster.wipe_and_start()
     cluster.wait_active()
-    assert "remove the 'initialize' stanzas" in playbook.run().record["problem"]
+    assert "remove the 'initialize' stanzas" in preflight_refusal(ansible, cluster, Path(backup["path"]))
 
+    # The new node has no audit stanza.
     cluster.configure(initialize=None)
     cluster.wipe_and_start()
     record = playbook.run().record
@@ -106,67 +147,38 @@ def test_nodes_need_the_audit_stanzas_and_no_self_initialization(lab: Lab, ansib
     assert "has 0 audit stanzas, but the snapshot has 1" in refusal["msg"]
     assert allowed["changed"] is True
 
+    # The snapshot is restored, but the namespace is sealed.
     cluster.configure(audit=audit_stanza(tmp_path))
     cluster.restart()
-    finished = playbook.run()
-    assert finished.rc == 0, finished.output
-    assert client.write("sys/audit-hash/main", input="x")["hash"] == audit_hash
-
-
-def test_recovers_a_cluster_with_a_sealed_namespace(lab: Lab, ansible: Ansible, tmp_path: Path) -> None:
-    origin = make_origin(lab, nodes=1, database=False)
-    cluster, client = origin.cluster, origin.cluster.client()
-    created = client.write("sys/namespaces/team", seal='seal "shamir" { shares = 1, threshold = 1 }')
-    [key] = created["data"]["key_shares"]
-    client.write("sys/namespaces/team/unseal", key=key)
-    client.write("team/sys/mounts/kv", type="kv")
-    client.write("team/kv/canary", value="x")
-    client.write("team/sys/policies/acl/read", policy='path "kv/*" { capabilities = ["read"] }')
-    client.write("team/sys/auth/userpass", type="userpass")
-    client.write("team/auth/userpass/users/dr", password=origin.seed.password, policies="read")
-    settings = {
-        "ADDR": cluster.addresses[0],
-        "CACERT": str(cluster.ca_file),
-        "TOKEN": origin.root_token,
-        "NAMESPACE": "team",
-    }
-    backup, read = ansible.run(
-        [
-            task("vault_raft_snapshot", dest=str(tmp_path)),
-            task("vault_secret_info", path="kv/canary", namespace="", secret_namespace="team"),
-        ],
-        env={f"BAO_{name}": value for name, value in settings.items()}
-        | {f"VAULT_{name}": "wrong" for name in settings},
-    )
-    assert read["readable"] is True
-
-    cluster.wipe_and_start()
-    playbook = recovery(
-        origin,
-        tmp_path,
-        vault_recovery_snapshot=backup["path"],
-        vault_recovery_namespace="team",
-        vault_recovery_canaries=["kv/canary"],
-        vault_recovery_auth={"auth_method": "userpass", "username": "dr", "password": origin.seed.password},
-    )
     assert "Run 'bao namespace unseal NAME'" in playbook.run().record["problem"]
-    client.write("sys/namespaces/team/unseal", key=key)
+
+    client.write("sys/namespaces/team/unseal", key=namespace_key)
     finished = playbook.run()
     assert finished.rc == 0, finished.output
     assert "ACTION REQUIRED: Namespaces with their own seal: 1." in finished.flat_output
+    assert client.write("sys/audit-hash/main", input="x")["hash"] == audit_hash
 
 
-def test_wrong_static_key_is_refused_before_the_restore(lab: Lab, tmp_path: Path) -> None:
-    origin = make_origin(
-        lab, nodes=1, database=False, seal={"static": {"current_key_id": "k1", "current_key": "11" * 32}}
+def test_wrong_static_key_is_refused_before_the_restore(
+    start: Callable[..., Origin], ansible: Ansible, tmp_path: Path
+) -> None:
+    origin = start("static-key", nodes=1, seal={"static": {"current_key_id": "k1", "current_key": "11" * 32}})
+    cluster = origin.cluster
+    cluster.configure(seal={"static": {"current_key_id": "k2", "current_key": "22" * 32}})
+    cluster.wipe_and_start()
+    snapshot = ansible.one("vault_raft_snapshot_find", path=str(origin.snapshot))
+    node_check = ansible.one("vault_recovery_node_check", snapshot=snapshot, port=cluster.nodes[0].port)
+    risks = ansible.one(
+        "vault_recovery_risk_info",
+        snapshot=snapshot,
+        nodes=cluster.addresses,
+        ca_cert=str(cluster.ca_file),
+        node_checks=[{**node_check, "item": "vault-1"}],
     )
-    origin.cluster.configure(seal={"static": {"current_key_id": "k2", "current_key": "22" * 32}})
-    origin.cluster.wipe_and_start()
-    plan = recovery(origin, tmp_path, login=origin.seed.recovery).run("--check")
-    assert "sealed with the key k1, but vault-1 has the key k2" in plan.flat_output
-    origin.cluster.configure(seal={"static": {"current_key_id": "k1", "current_key": "22" * 32}})
-    origin.cluster.wipe_and_start()
+    assert "sealed with the key k1, but vault-1 has the key k2" in risks["problem"]
+    cluster.configure(seal={"static": {"current_key_id": "k1", "current_key": "22" * 32}})
+    cluster.wipe_and_start()
     failed = recovery(origin, tmp_path, login=origin.seed.recovery).run()
     assert "Seal: static, key ID k1" in failed.flat_output
     assert "static seal cannot decrypt this snapshot" in failed.record["problem"]
-    assert origin.cluster.nodes[0].health() == 200
+    assert cluster.nodes[0].health() == 200

@@ -9,7 +9,7 @@ import base64
 import json
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -18,6 +18,7 @@ import hvac
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.recovery_kit import write_kit
+from integration.run_ansible import Ansible
 from lab import Lab
 from lab.binaries import server
 from lab.playbook import (
@@ -144,7 +145,9 @@ def total(
         killed = playbook.start()
         killed.wait_for_task(task)
         killed.kill_all()
-    playbook.env = {"ANSIBLE_LOG_PATH": str(directory / "ansible.log")}
+    # Ansible works the same with both products, so one recovery with an unmodified Ansible is enough.
+    patches = FORKED_MODULES if server().product == "Vault" else {}
+    playbook.env = {**patches, "ANSIBLE_LOG_PATH": str(directory / "ansible.log")}
     run = playbook.start("-vvv")
     run.wait_for_task("Wait for the Raft peers and restore the snapshot on the leader")
     init_file, journal_file = playbook.directory / "init.json", playbook.directory / "journal.json"
@@ -201,6 +204,14 @@ def test_recovers_all_secrets_of_a_lost_cluster(total: TotalLossRecovery) -> Non
     assert_recovered(total.origin)
 
 
+@pytest.mark.both_products
+def test_every_node_reports_the_cluster_id_of_the_manifest(total: TotalLossRecovery, ansible: Ansible) -> None:
+    """A recovery recognizes a live source cluster by this ID. See test_recover_vault_living.py."""
+    cluster, manifest = total.origin.cluster, json.loads(Path(f"{total.origin.snapshot}.json").read_text())
+    result = ansible.one("vault_origin_info", urls=cluster.addresses, ca_certificates=cluster.ca_file.read_text())
+    assert [response["cluster_id"] for response in result["responses"]] == [manifest["cluster_id"]] * len(cluster.nodes)
+
+
 def steps(total: TotalLossRecovery) -> list[str]:
     """Return the expected steps of the record."""
     skipped = () if total.origin.seed.dynamic_canaries else ("Issue the dynamic canaries",)
@@ -227,6 +238,7 @@ def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:
     names = [name for name in names if name not in (RESTART, RESTART_STANDBYS)]
     assert names == steps(total)
     assert all(step["seconds"] >= 0 for step in record["steps"])
+    assert not [item for item in record["postcheck"]["unchecked"] if "restore" in item]
     assert record["redundant"] is (len(total.origin.cluster.nodes) > 2)
     assert {check["name"]: check["result"] for check in record["checks"]} == {
         "every node responds": "passed",
@@ -380,16 +392,38 @@ def assert_replaced(origin: Origin, finished: Finished) -> None:
     assert sum(safety.key_counts.values()) > sum(restored.key_counts.values())
 
 
-def test_replaces_data_after_confirmation_and_a_safety_snapshot(serving: Origin, tmp_path: Path) -> None:
+def test_replaces_the_data_of_a_copy_even_if_it_advertises_the_origin_address(
+    lab: Lab, serving: Origin, tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
+    """A rehearsal copy has the source cluster's ID and tokens. A cloned configuration also gives it the api_addr."""
+    cluster = lab.cluster("copy", nodes=1)
+    request.addfinalizer(cluster.destroy)
     playbook = serving.playbook(
         tmp_path,
         login=serving.seed.recovery,
-        vault_recovery_confirm="prod",
-        vault_recovery_target_token=serving.root_token,
+        vault_recovery_nodes=cluster.addresses,
+        # -e NAME=VALUE sets a string.
+        vault_recovery_origin_isolated="true",
         **SKIP_REDUNDANCY_WAIT,
     )
-    playbook.env = FORKED_MODULES
-    assert_replaced(serving, playbook.run())
+    playbook.env = {**FORKED_MODULES, "VAULT_TOKEN": serving.root_token}
+    copied = playbook.run()
+    assert copied.rc == 0, copied.output
+    cluster.stop()
+    cluster.configure(api_addr=serving.cluster.leader().address)
+    cluster.start()
+    client = cluster.wait_active().client(serving.root_token)
+    client.write("kv1/later", written="only in the copy")
+
+    playbook.directory = tmp_path / "replace"
+    replaced = playbook.run(
+        vault_recovery_directory=str(playbook.directory),
+        vault_recovery_confirm=client.sys.read_health_status(method="GET")["cluster_name"],
+        vault_recovery_target_token=serving.root_token,
+    )
+    assert_replaced(replace(serving, cluster=cluster), replaced)
+    for node in serving.cluster.nodes:
+        assert node.client(serving.root_token).read("kv1/later")["data"] == {"written": "after the snapshot"}
 
 
 @pytest.mark.vault

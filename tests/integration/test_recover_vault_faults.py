@@ -8,9 +8,9 @@ from __future__ import annotations
 import json
 import re
 import shutil
-import subprocess
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -26,12 +26,10 @@ from lab.playbook import (
     FORKED_MODULES,
     RESTART,
     RESTART_STANDBYS,
-    ROOT,
     Finished,
     Origin,
     Playbook,
     Run,
-    ansible_playbook,
     make_origin,
 )
 from lab.processes import free_port, wait_for
@@ -45,37 +43,41 @@ RECORD_RESTORE = "Record the start of the restore"
 RESTORE = "Wait for the Raft peers and restore the snapshot on the leader"
 UNSEAL = "Unseal every node with the key shares of the source cluster"
 READ = "Read every canary on every node"
+RESTART_FOR_JOIN = "Restart every node: a node that was left out joins later"
 
 
 @pytest.fixture(scope="module")
-def single(lab: Lab) -> Iterator[Origin]:
-    """A single-node cluster, for recovery steps that do not depend on the number of nodes."""
-    origin = make_origin(lab, "faults-single", nodes=1, database=False)
-    yield origin
-    origin.cluster.stop()
+def single(lab: Lab) -> Origin:
+    """A lost cluster of one node that was unsealed by KMS."""
+    origin = make_origin(lab, "faults", nodes=1, database=False)
+    origin.cluster.destroy()
+    return origin
 
 
-@pytest.fixture(scope="module")
-def shamir(lab: Lab) -> Iterator[Origin]:
-    """A cluster of three nodes that is unsealed with key shares."""
-    origin = make_origin(lab, "faults-shamir", awskms=False, database=False)
-    yield origin
-    origin.cluster.stop()
-
-
-@pytest.fixture(scope="module")
-def three(lab: Lab) -> Iterator[Origin]:
-    """A cluster of three nodes that is unsealed by KMS."""
-    origin = make_origin(lab, "faults", database=False)
-    yield origin
-    origin.cluster.stop()
+@contextmanager
+def three_new_nodes(lab: Lab, origin: Origin, name: str) -> Iterator[Origin]:
+    """Replace the nodes of a lost cluster with three empty nodes, which are not started yet."""
+    cluster = lab.cluster(name, awskms=origin.cluster.auto_unseal, start=False)
+    try:
+        yield replace(origin, cluster=cluster, inventory=lab.inventory(cluster))
+    finally:
+        cluster.destroy()
 
 
 @pytest.fixture
-def lost(three: Origin) -> Origin:
-    """The cluster after the disaster: fresh, empty nodes at the same addresses."""
-    three.cluster.wipe_and_start()
-    return three
+def lost(lab: Lab, single: Origin, tmp_path: Path) -> Iterator[Origin]:
+    """Three new nodes for the snapshot of a cluster that was unsealed by KMS."""
+    with three_new_nodes(lab, single, tmp_path.name) as origin:
+        yield origin
+
+
+@pytest.fixture
+def shamir(lab: Lab) -> Iterator[Origin]:
+    """Three new nodes for the snapshot of a cluster that was unsealed with key shares."""
+    source = make_origin(lab, "faults-shamir", nodes=1, awskms=False, database=False)
+    source.cluster.destroy()
+    with three_new_nodes(lab, source, "faults-shamir-new") as origin:
+        yield origin
 
 
 def assert_recovered(origin: Origin) -> None:
@@ -106,9 +108,13 @@ def serves_origin_data(origin: Origin, node: VaultNode) -> bool:
     return bool(node.request("GET", "secret/data/dr/canary", token=origin.root_token, timeout=30).ok)
 
 
-def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: Origin, tmp_path: Path) -> None:
+def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(
+    single: Origin, tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
     cluster, [node] = single.cluster, single.cluster.nodes
-    cluster.wipe_and_start()
+    # The other tests need the source cluster to be down.
+    request.addfinalizer(cluster.destroy)
+    cluster.start()
     playbook = single.playbook(tmp_path, login=single.seed.recovery, **SKIP_REDUNDANCY_WAIT)
     playbook.env = FORKED_MODULES
 
@@ -162,7 +168,7 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
 def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin, tmp_path: Path) -> None:
     """Recover without an inventory, as on Kubernetes, and with more key shares than the source cluster's threshold."""
     cluster = shamir.cluster
-    cluster.wipe_and_start()
+    cluster.start()
     base_playbook = shamir.playbook(
         tmp_path,
         login=shamir.seed.recovery,
@@ -189,48 +195,8 @@ def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin,
     assert space["result"] == "not checked"
 
 
-@pytest.mark.vault
-def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(lost: Origin) -> None:
-    """Vault lets a node that was down during the restore join the restored cluster with its old keys."""
-    cluster = lost.cluster
-    # A leader that loses contact with its only remaining voter during a restore seals itself.
-    cluster.use_default_raft_timeouts()
-    cluster.wipe_and_start()
-    # While only two nodes are voters, losing either of them would break the quorum.
-    cluster.initialize(shares=1, threshold=1)
-    late_node = cluster.nodes[2]
-    late_node.kill()
-    response = cluster.leader().request(
-        "POST",
-        "sys/storage/raft/snapshot-force",
-        token=cluster.root_token,
-        data=lost.snapshot.read_bytes(),
-        timeout=60,
-    )
-    assert response.status_code == 204
-    wait_for("the restored cluster serves the origin's secret", lambda: has_origin_data(lost))
-    late_node.start()
-    clients = [VaultClient(Connection(url, ca_cert=str(cluster.ca_file))) for url in cluster.addresses]
-    # The same race has another outcome: the node cannot reach the leader and never gets the data.
-    with suppress(LabError, requests.RequestException):
-        wait_for("it has the restored data", lambda: serves_origin_data(lost, late_node), 30)
-    with pytest.raises(
-        VaultMissedRestoreError,
-        match=f"{late_node.address} (failed to load the restored keys|is standby without a path|returned HTTP 500)",
-    ):
-        wait_until(clients, "serving", 3)
-    # Restart all nodes together. In such a new cluster, a node that restarts alone sometimes loses its Raft connection.
-    restart_all(lost)
-    try:
-        wait_until(clients, "serving", 60)
-    except VaultMissedRestoreError:
-        # A node that was disconnected receives the restored data only now, and reads its keys at the next start.
-        restart_all(lost)
-    assert wait_until(clients, "serving", 60).leader_address == cluster.leader().address
-
-
 def run_until_the_restore(lost: Origin, playbook: Playbook) -> Run:
-    """Start the playbook, and keep the first node the only voter of the temporary cluster.
+    """Start the nodes and the playbook, and keep the first node the only voter of the temporary cluster.
 
     In a new cluster, autopilot promotes a node as soon as it joins. If a test killed that voter before the third node
     joins, the quorum would be lost.
@@ -240,7 +206,7 @@ def run_until_the_restore(lost: Origin, playbook: Playbook) -> Run:
         config = json.loads(text)
         config["storage"]["raft"]["autopilot_reconcile_interval"] = "1h"
         file.write_text(json.dumps(config))
-    lost.cluster.wipe_and_start()
+    lost.cluster.start()
     # After the next restart, autopilot works as usual.
     for file, text in configs.items():
         file.write_text(text)
@@ -269,39 +235,51 @@ def recover_while_a_node_is_down(lost: Origin, playbook: Playbook) -> Finished:
 
 
 @pytest.mark.vault
-def test_missed_key_change_without_an_inventory_asks_for_a_restart(lost: Origin, tmp_path: Path) -> None:
-    nodes = {"vault_recovery_nodes": lost.cluster.addresses, "vault_recovery_ca_cert": str(lost.cluster.ca_file)}
-    playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **nodes, **SKIP_REDUNDANCY_WAIT)
-    playbook.inventory = None
-    stopped = recover_while_a_node_is_down(lost, playbook)
+def test_node_that_missed_the_key_change_is_reported_and_restarted(lost: Origin, tmp_path: Path) -> None:
+    """Vault lets a node that was down during the restore join the restored cluster with its old keys."""
+    cluster, late_node = lost.cluster, lost.cluster.nodes[2]
+    nodes = {"vault_recovery_nodes": cluster.addresses, "vault_recovery_ca_cert": str(cluster.ca_file)}
+    playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **nodes)
+
+    # Without an inventory, the playbook can only ask for a restart.
+    stopped = recover_while_a_node_is_down(lost, replace(playbook, inventory=None))
     assert stopped.rc == 2, stopped.output
     assert "a node missed the restored keys" in stopped.record["problem"]
     assert "Stop Vault on all nodes, then start it on all nodes" in stopped.record["problem"]
     assert "not recognized" not in stopped.record["problem"]
 
+    # The node is reported even if it serves requests. In another outcome of the race, it never reaches the leader.
+    with suppress(LabError, requests.RequestException):
+        wait_for("it has the restored data", lambda: serves_origin_data(lost, late_node), 30)
+    clients = [VaultClient(Connection(url, ca_cert=str(cluster.ca_file))) for url in cluster.addresses]
+    with pytest.raises(
+        VaultMissedRestoreError,
+        match=f"{late_node.address} (failed to load the restored keys|is standby without a path|returned HTTP 500)",
+    ):
+        wait_until(clients, "serving", 3)
 
-@pytest.mark.vault
-def test_node_that_missed_the_key_change_is_restarted(lost: Origin, tmp_path: Path) -> None:
-    playbook = lost.playbook(tmp_path, login=lost.seed.recovery)
-    finished = recover_while_a_node_is_down(lost, playbook)
-    if finished.rc != 0 and RESTART in [step["name"] for step in finished.record["steps"]]:
-        # The same race can still leave the node stale or disconnected. The fix in the error message recovers it.
-        restart_all(lost)
-        rerun = playbook.run()
-        assert rerun.rc == 0, rerun.output
-        assert_recovered(lost)
-        return
-    assert finished.rc == 0, finished.output
+    playbook.env = FORKED_MODULES
+    finished = playbook.run()
     assert "Stop Vault on every node" in finished.flat_output
     assert RESTART in [step["name"] for step in finished.record["steps"]]
+    if finished.rc != 0:
+        # A node that was disconnected receives the restored data only now, and reads its keys at the next start.
+        restart_all(lost)
+        finished = playbook.run()
+    assert finished.rc == 0, finished.output
     assert finished.record["redundant"] is True
+    assert wait_until(clients, "serving", 60).leader_address == cluster.leader().address
     assert_recovered(lost)
 
 
 @pytest.mark.both_products
 def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path: Path) -> None:
+    """OpenBao runs with standby reads (its default), so each node serves root token requests with its own mounts."""
     cluster = lost.cluster
     first, second, dead = cluster.nodes
+    cluster.configure(disable_standby_reads=None)
+    # An address with a trailing slash refers to the same node.
+    lost.inventory.write_text(re.sub(r'("vault_api_addr": "[^"]+)"', r'\1/"', lost.inventory.read_text()))
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
     run_until_the_restore(lost, playbook).kill_all()
     dead.kill()
@@ -309,8 +287,11 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path
 
     refused = playbook.run("--check")
     assert refused.rc == 2, refused.output
-    partial_run = playbook.run(vault_recovery_nodes=[first.address, second.address])
+    partial_run = playbook.run(vault_recovery_nodes=[f"{first.address}/", second.address])
     assert partial_run.rc == 0, partial_run.output
+    # A separate race can also make a node miss the key change. The record then gives that as the reason.
+    steps = [step["name"] for step in partial_run.record["steps"]]
+    assert {RESTART, RESTART_STANDBYS if cluster.server.product == "OpenBao" else RESTART_FOR_JOIN} & set(steps), steps
     for node in (first, second):
         assert serves_origin_data(lost, node), node.name
     # Simulate the node joining days later, on a new host with an empty data directory.
@@ -318,35 +299,6 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path
     dead.start()
     wait_for("the node that was left out joins and serves", lambda: dead.health() in (200, 429, 473), 60)
     wait_for("the node serves the restored secret", lambda: serves_origin_data(lost, dead), 30)
-
-
-def test_openbao_standbys_use_the_restored_mounts(lost: Origin, tmp_path: Path) -> None:
-    """If standby reads are enabled (the default), each node serves root token requests without the active node."""
-    cluster = lost.cluster
-    if cluster.server.product != "OpenBao":
-        pytest.skip("Vault's standbys forward every request: needs OpenBao")
-    configs = {node: node.config_file.read_text() for node in cluster.nodes}
-    for node in cluster.nodes:
-        config = json.loads(configs[node])
-        del config["disable_standby_reads"]
-        node.config_file.write_text(json.dumps(config))
-    cluster.wipe_and_start()
-    playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
-    playbook.env = FORKED_MODULES
-    # An address with a trailing slash refers to the same node.
-    playbook.inventory = tmp_path / "inventory.json"
-    hosts = re.sub(r'("vault_api_addr": "[^"]+)"', r'\1/"', lost.inventory.read_text())
-    playbook.inventory.write_text(hosts)
-    try:
-        finished = playbook.run()
-        assert finished.rc == 0, finished.output
-        # A separate race can also make a node miss the key change. The record then gives that as the reason.
-        steps = [step["name"] for step in finished.record["steps"]]
-        assert {RESTART, RESTART_STANDBYS} & set(steps), steps[-4:]
-        assert [serves_origin_data(lost, node) for node in cluster.nodes] == [True] * 3
-    finally:
-        for node in cluster.nodes:
-            node.config_file.write_text(configs[node])
 
 
 def test_every_reason_to_refuse_is_reported(lab: Lab, single: Origin, tmp_path: Path) -> None:
@@ -389,7 +341,7 @@ def test_the_manifest_of_another_snapshot_is_refused(single: Origin, ansible: An
 
 def test_latest_snapshot_without_a_store_is_refused(tmp_path: Path) -> None:
     variables = {"vault_recovery_nodes": ["https://127.0.0.1:1"], "vault_recovery_snapshot": "latest"}
-    refused = Playbook(variables, tmp_path / "recovery").run()
+    refused = Playbook(variables, tmp_path / "recovery", env=FORKED_MODULES).run()
     assert refused.rc == 2
     assert "The snapshot 'latest' needs vault_recovery_store" in refused.flat_output
     assert not (tmp_path / "recovery").exists()
@@ -397,16 +349,10 @@ def test_latest_snapshot_without_a_store_is_refused(tmp_path: Path) -> None:
 
 def test_all_three_playbook_names_list_the_same_tasks(tmp_path: Path) -> None:
     names = ["custodes.security_dr.recover_vault", "playbooks/recover_vault.yml", "playbooks/recover-vault.yml"]
-    listing = subprocess.run(
-        [*ansible_playbook(), "--list-tasks", *names],
-        cwd=ROOT,
-        env=Playbook({}, tmp_path / "names").environment,
-        capture_output=True,
-        text=True,
-        check=True,
-    )
+    listing = Playbook({}, tmp_path / "names", name=names[-1], env=FORKED_MODULES).run("--list-tasks", *names[:-1])
+    assert listing.rc == 0, listing.output
     # Compare the task lists without the line that names the playbook.
-    tasks = [section.partition("\n\n")[2].strip() for section in listing.stdout.split("\nplaybook: ")[1:]]
+    tasks = [section.partition("\n\n")[2].strip() for section in listing.output.split("\nplaybook: ")[1:]]
     assert len(tasks) == 3
     assert "play #1" in tasks[0]
     assert tasks == tasks[:1] * 3
