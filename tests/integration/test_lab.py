@@ -46,16 +46,12 @@ time.sleep(600)
 
 
 @pytest.fixture(scope="module")
-def lab() -> Iterator[Lab]:
-    with Lab() as running:
-        yield running
-
-
-@pytest.fixture(scope="module")
-def cluster(lab: Lab) -> VaultCluster:
-    cluster = lab.cluster("origin")
+def cluster(lab: Lab) -> Iterator[VaultCluster]:
+    """Replace the shared cluster, because these tests kill and pause nodes."""
+    cluster = lab.cluster("self-test")
     cluster.initialize()
-    return cluster
+    yield cluster
+    cluster.stop()
 
 
 @pytest.fixture(scope="module")
@@ -160,10 +156,10 @@ def test_paused_node_does_not_answer(cluster: VaultCluster) -> None:
 
 
 def test_fill_writes_the_requested_amount(lab: Lab, cluster: VaultCluster, seeded: Seed) -> None:
-    fill(cluster, mib=4, value_kib=256)
+    fill(cluster, mib=1, value_kib=256)
     client = cluster.client()
     keys = client.list("kv1/fill")["data"]["keys"]
-    assert len(keys) == 16
+    assert len(keys) == 4
     assert len(client.read(f"kv1/fill/{keys[0]}")["data"]["value"]) == 256 * 1024
 
 
@@ -179,9 +175,14 @@ def test_inventory_has_every_node(lab: Lab, cluster: VaultCluster) -> None:
     assert {host["vault_recovery_ca_cert"] for host in hosts.values()} == {str(cluster.ca_file)}
 
 
-def test_wiped_nodes_start_empty_at_the_same_addresses(lab: Lab) -> None:
-    cluster = lab.cluster("doomed", nodes=1)
-    cluster.initialize()
+def test_key_shares_unseal_a_restarted_node_and_a_wiped_node_starts_empty_at_the_same_address(lab: Lab) -> None:
+    cluster = lab.cluster("self-test-shamir", nodes=1, awskms=False)
+    cluster.initialize(shares=5, threshold=3)
+    cluster.stop()
+    cluster.start()
+    assert cluster.nodes[0].health() == 503
+    cluster.unseal_all()
+    cluster.wait_ready_all()
     before = cluster.addresses
     cluster.wipe_and_start()
     assert cluster.addresses == before
@@ -191,21 +192,8 @@ def test_wiped_nodes_start_empty_at_the_same_addresses(lab: Lab) -> None:
     cluster.stop()
 
 
-def test_key_shares_unseal_a_restarted_cluster(lab: Lab) -> None:
-    cluster = lab.cluster("shamir", nodes=1, awskms=False)
-    cluster.initialize(shares=5, threshold=3)
-    cluster.stop()
-    cluster.start()
-    assert cluster.nodes[0].health() == 503
-    cluster.unseal_all()
-    cluster.wait_ready_all()
-    cluster.stop()
-
-
 def test_error_includes_the_reason_for_a_failed_start(lab: Lab) -> None:
-    cluster = lab.cluster("unlucky", nodes=1)
-    cluster.initialize(wait_voters=False)
-    cluster.stop()
+    cluster = lab.cluster("unlucky", nodes=1, awskms=False, start=False)
     cluster.configure(seal={"transit": {"address": "http://127.0.0.1:9", "mount_path": "transit", "key_name": "key"}})
     with pytest.raises(LabError, match=r"(?s)unlucky-1 exited .*127\.0\.0\.1:9.*connection refused"):
         cluster.start()

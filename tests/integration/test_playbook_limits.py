@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -20,20 +21,21 @@ ROLES = sorted(path.name for path in (ROOT / "roles").iterdir() if path.is_dir()
 RUN_BY_A_PLAYBOOK = {"vault_recovery", "vault_quorum", "ca_rotation", "dr_drill"}
 
 
-def write_inventory(directory: Path) -> Path:
+def write_inventory(directory: Path, others: Sequence[str]) -> Path:
     """Write an inventory of unreachable hosts, so that any task that runs on a host fails."""
     unreachable = {"ansible_host": "127.0.0.1", "ansible_port": 9, "ansible_ssh_common_args": "-o ConnectTimeout=1"}
     hosts = {group: {"hosts": {f"host-of-{group.replace('_', '-')}": unreachable}} for group in GROUPS}
-    roles = {"hosts": {f"role-{role}": unreachable for role in ROLES}}
     file = directory / "inventory.json"
-    file.write_text(json.dumps({"all": {"children": {**hosts, "roles": roles}}}))
+    file.write_text(
+        json.dumps({"all": {"children": {**hosts, "others": {"hosts": dict.fromkeys(others, unreachable)}}}})
+    )
     return file
 
 
-def run(directory: Path, playbook: str, *arguments: str) -> tuple[int, str]:
+def run(directory: Path, playbook: str, *arguments: str, others: Sequence[str] = ("other",)) -> tuple[int, str]:
     # Set PWD, because the playbooks resolve relative output paths against it.
     env = {**FEWER_FORKS, "PWD": str(directory)}
-    finished = Playbook({}, directory / "run", write_inventory(directory), playbook, env).run(*arguments)
+    finished = Playbook({}, directory / "run", write_inventory(directory, others), playbook, env).run(*arguments)
     return finished.rc, finished.flat_output
 
 
@@ -46,7 +48,7 @@ def find_target_groups(playbook: str) -> set[str]:
 @pytest.mark.parametrize("playbook", PLAYBOOKS)
 def test_limited_run_fails_if_it_does_nothing(playbook: str, tmp_path: Path) -> None:
     # Test each of the playbook's groups and one unrelated group.
-    groups = [*sorted(find_target_groups(playbook)), "roles"]
+    groups = [*sorted(find_target_groups(playbook)), "others"]
     for group in groups:
         (tmp_path / group).mkdir()
 
@@ -63,7 +65,7 @@ def test_limited_run_fails_if_it_does_nothing(playbook: str, tmp_path: Path) -> 
             assert f"with --limit {group}: it needs" in output
             assert "Nothing was done. Run it again" in output
     if "all" not in re.findall(r"default\('(\w+)'\)", (ROOT / "playbooks" / playbook).read_text()):
-        assert "Cannot run this playbook" in results["roles"][1]
+        assert "Cannot run this playbook" in results["others"][1]
 
 
 def test_snapshots_are_not_reported_as_deployed_without_hosts(tmp_path: Path) -> None:
@@ -75,8 +77,8 @@ def test_snapshots_are_not_reported_as_deployed_without_hosts(tmp_path: Path) ->
 def test_role_fails_without_its_playbook(tmp_path: Path) -> None:
     # Use one play for all roles, because Ansible stops after a play in which every host failed.
     role = {"ansible.builtin.include_role": {"name": "custodes.security_dr.{{ inventory_hostname.split('-', 1)[1] }}"}}
-    (tmp_path / "play.json").write_text(json.dumps([{"hosts": "roles", "gather_facts": False, "tasks": [role]}]))
-    code, output = run(tmp_path, str(tmp_path / "play.json"))
+    (tmp_path / "play.json").write_text(json.dumps([{"hosts": "others", "gather_facts": False, "tasks": [role]}]))
+    code, output = run(tmp_path, str(tmp_path / "play.json"), others=[f"role-{role}" for role in ROLES])
     assert code != 0
     for role in ROLES:
         recap = re.search(rf"role-{role} : ok=\d+ changed=(\d+) unreachable=(\d+) failed=(\d+)", output)

@@ -36,8 +36,7 @@ BAD_LISTENERS = ("expired", "elsewhere", "plain")
 @pytest.fixture(scope="module")
 def listeners(lab: Lab) -> Iterator[dict[str, str]]:
     """One Vault server with these listeners: valid, expired certificate, wrong hostname, and no TLS."""
-    cluster = lab.cluster("listeners", nodes=1, awskms=False)
-    cluster.stop()
+    cluster = lab.cluster("listeners", nodes=1, awskms=False, start=False)
     node = cluster.nodes[0]
     config = json.loads(node.config_file.read_text())
     ports = {name: free_port() for name in BAD_LISTENERS}
@@ -268,8 +267,7 @@ def test_error_names_the_node_that_stays_down(ansible: Ansible, cluster: VaultCl
 
 @pytest.mark.vault
 def test_leader_is_found_if_the_listener_redacts_addresses(lab: Lab, ansible: Ansible) -> None:
-    cluster = lab.cluster("redacting", nodes=2, awskms=False)
-    cluster.stop()
+    cluster = lab.cluster("redacting", nodes=2, awskms=False, start=False)
     for node in cluster.nodes:
         config = json.loads(node.config_file.read_text())
         config["listener"]["tcp"].update(redact_addresses=True, redact_version=True, redact_cluster_name=True)
@@ -291,8 +289,7 @@ def test_leader_is_found_if_the_listener_redacts_addresses(lab: Lab, ansible: An
 
 @pytest.mark.skipif(server().product == "Vault", reason="permanent non-voters take OpenBao, or Vault Enterprise")
 def test_redundancy_check_does_not_wait_for_a_permanent_non_voter(lab: Lab) -> None:
-    cluster = lab.cluster("non-voter", awskms=False)
-    cluster.stop()
+    cluster = lab.cluster("non-voter", awskms=False, start=False)
     node = cluster.nodes[-1]
     config = json.loads(node.config_file.read_text())
     config["storage"]["raft"]["retry_join_as_non_voter"] = True

@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import json
 import os
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -20,16 +21,13 @@ from lab.seed import Seed
 from lab.vault import VaultCluster, VaultNode
 
 
-@pytest.fixture(scope="module")
-def single(lab: Lab) -> VaultCluster:
-    return lab.cluster("single", nodes=1, awskms=False)
-
-
 @pytest.fixture
-def fresh(single: VaultCluster) -> VaultCluster:
-    """Return an uninitialized cluster of one node with a Shamir seal."""
-    single.wipe_and_start()
-    return single
+def fresh(lab: Lab, tmp_path: Path) -> Iterator[VaultCluster]:
+    """Provide an uninitialized cluster of one node with a Shamir seal."""
+    fresh = VaultCluster(tmp_path / "fresh", lab.authority, nodes=1)
+    fresh.start()
+    yield fresh
+    fresh.stop()
 
 
 @pytest.fixture
@@ -63,6 +61,31 @@ def _changed(results: list[dict[str, Any]]) -> list[bool]:
 def test_detects_a_secret_in_the_output(ansible: Ansible) -> None:
     with pytest.raises(LeakError, match="1 of 1 secrets"):
         ansible.run_by_playbook([task("ansible.builtin.debug", msg="it is open-sesame")], token="open-sesame")
+
+
+@pytest.mark.vault
+def test_playbook_hides_keys_tokens_and_values_and_refuses_to_show_them(
+    ansible: Ansible, cluster: VaultCluster, seeded: Seed, fresh: VaultCluster
+) -> None:
+    """Test Ansible's part of no_log. Vault is needed because OpenBao does not generate a root token by default."""
+    keys, read = cluster.keys[: cluster.threshold], {"path": [seeded.canary], "token": cluster.root_token}
+    ansible.secrets += [*cluster.keys, *seeded.value.values()]
+    created, generated, with_values, without_values, *refused = ansible.run_by_playbook(
+        [
+            task("vault_operator_init", no_log=True, url=fresh.addresses[0]),
+            task("vault_generate_root", no_log=True, key_shares=keys),
+            task("vault_secret_info", no_log=True, values=True, **read),
+            task("vault_secret_info", **read),
+            task("vault_generate_root", key_shares=keys),
+            task("vault_secret_info", values=True, **read),
+        ],
+        **_connection_options(cluster),
+    )
+    assert len(created["init"]["unseal_keys_b64"]) == 5
+    fresh.unseal_all(created["init"]["unseal_keys_b64"])
+    assert cluster.leader().request("POST", "auth/token/revoke-self", token=generated["token"]).status_code == 204
+    assert [result["secrets"][0]["values"] for result in (with_values, without_values)] == [seeded.value, None]
+    assert ["no_log" in result["msg"] for result in refused] == [True, True]
 
 
 @pytest.mark.both_products
@@ -208,7 +231,7 @@ def test_init_writes_the_keys_to_a_file(ansible: Ansible, fresh: VaultCluster, t
 def test_init_returns_working_unseal_keys_if_no_log_is_set(ansible: Ansible, fresh: VaultCluster) -> None:
     connection = _connection_options(fresh)
     runs = check_and_apply_twice("vault_operator_init", no_log=True, key_threshold=2, **connection)
-    created, rerun = ansible.run_by_playbook(runs)[1:4:2]
+    created, rerun = ansible.run(runs)[1:4:2]
     assert (created["changed"], rerun["changed"]) == (True, False)
     assert "init" not in rerun
     keys = created["init"]["unseal_keys_b64"]
@@ -278,7 +301,7 @@ def test_generates_and_revokes_root_tokens(ansible: Ansible, cluster: VaultClust
     standby = next(node for node in cluster.nodes if node is not cluster.leader())
     connection, keys = _connection_options(cluster, standby), cluster.keys[: cluster.threshold]
     ansible.secrets += cluster.keys
-    refused, too_few_shares, wrong_shares, *results = ansible.run_by_playbook(
+    refused, too_few_shares, wrong_shares, *results = ansible.run(
         [
             task("vault_generate_root", key_shares=keys),
             task("vault_generate_root", no_log=True, key_shares=keys[:1]),
@@ -335,7 +358,7 @@ def test_reads_secrets_and_revokes_their_leases(
     token = cluster.client().auth.token.create(policies=["recovery-verify"])["auth"]["client_token"]
     ansible.secrets += seeded.value.values()
     before = _roles(lab)
-    readable, unreadable, refused, with_values, all_nodes = ansible.run_by_playbook(
+    readable, unreadable, refused, with_values, all_nodes = ansible.run(
         [
             task("vault_secret_info", path=paths, check=True),
             task("vault_secret_info", path=[*paths, *bad]),

@@ -24,20 +24,21 @@ pytestmark = pytest.mark.both_products
 
 
 @pytest.fixture(scope="module")
-def origin(lab: Lab) -> VaultCluster:
-    return _start(lab, "origin")
+def origin(lab: Lab) -> Iterator[VaultCluster]:
+    yield from _run_cluster(lab, "origin")
 
 
-@pytest.fixture(scope="module")
-def other(lab: Lab) -> VaultCluster:
-    return _start(lab, "other")
+@pytest.fixture
+def other(lab: Lab) -> Iterator[VaultCluster]:
+    yield from _run_cluster(lab, "other")
 
 
-def _start(lab: Lab, name: str) -> VaultCluster:
+def _run_cluster(lab: Lab, name: str) -> Iterator[VaultCluster]:
     cluster = lab.cluster(name, nodes=1, awskms=False)
     cluster.initialize(wait_voters=False)
     cluster.client().sys.enable_secrets_engine("kv", path="kv1", options={"version": "1"})
-    return cluster
+    yield cluster
+    cluster.stop()
 
 
 def _as_root(cluster: VaultCluster) -> dict[str, Any]:
@@ -69,8 +70,10 @@ def _simulate_client_writes(cluster: VaultCluster) -> Iterator[None]:
     stop_event = threading.Event()
 
     def write() -> None:
-        while not stop_event.is_set():
-            cluster.nodes[0].request("PUT", "kv1/noise", token=cluster.root_token, json={"value": "x"}, timeout=60)
+        # Each writer keeps its connection, because a handshake costs much more CPU time than a write.
+        adapter = cluster.client(cluster.nodes[0]).adapter
+        while not stop_event.wait(0.02):
+            adapter.put("v1/kv1/noise", json={"value": "x"}, timeout=60, raise_exception=False)
 
     with ThreadPoolExecutor() as pool:
         writers = [pool.submit(write) for _unused in range(4)]

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 from lab import Lab
-from lab.playbook import FEWER_FORKS, Playbook
+from lab.playbook import FORKED_MODULES, Playbook
 from lab.vault import VaultCluster, VaultNode
 
 SYSTEMCTL = """#!/bin/sh
@@ -97,7 +97,8 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     def run(*plays: dict[str, Any], limit: str = "all") -> str:
         file = tmp_path / "plays.json"
         file.write_text(json.dumps(plays))
-        environment = {**FEWER_FORKS, **CONFIGURATION}
+        # Each host starts its own Python, so the payloads of the modules must be complete.
+        environment = {**FORKED_MODULES, "LAB_LOCAL_MODULES": "", **CONFIGURATION}
         result = Playbook(variables, tmp_path / "run", inventory, str(file), environment).run("--limit", limit)
         assert result.rc == 0, result.output
         # Ansible doubles the single quotes in messages. Undo that.
