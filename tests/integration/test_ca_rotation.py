@@ -38,23 +38,29 @@ class VaultSite:
 
     def __init__(self, lab: Lab, directory: Path) -> None:
         self.directory = directory
-        self.cluster = lab.cluster("rotation", nodes=1)
+        self.cluster = lab.cluster(directory.name, nodes=1, awskms=False)
         self.cluster.initialize()
         self.vault = VaultClient(Connection(self.cluster.addresses[0], ca_cert=str(self.cluster.ca_file)))
         self.vault.token = self.cluster.root_token
         self.pki = VaultPki(self.vault.request)
-        self.mount("root-1")
+        self.mount("root-1", key_bits=256)
         self.inventory_roots: list[dict[str, str]] = []
         """The value of trust_store_roots in the inventory."""
         self.servers = {host: self._host(host) for host in HOSTS}
 
-    def mount(self, root: str) -> None:
+    def mount(self, root: str, key_bits: int = 384) -> None:
         """Mount a PKI secrets engine with a root and a role."""
         self.vault.request("POST", "sys/mounts/pki", json={"type": "pki", "config": {"max_lease_ttl": "87600h"}})
-        self.pki.prepare(NewRoot(root, root, "1000h", "ec"))
+        self.create_root(root, "1000h", key_bits)
         self.pki.activate(root)
         role = {"allow_any_name": True, "max_ttl": "48h", "key_type": "ec", "key_bits": 256}
         self.vault.request("POST", "pki/roles/servers", json=role)
+
+    def create_root(self, name: str, ttl: str, key_bits: int = 256) -> None:
+        """Create an EC root. The collection uses P-384, which makes each handshake several times as expensive."""
+        names = dict.fromkeys(("issuer_name", "key_name", "common_name"), name)
+        body = {**names, "ttl": ttl, "key_type": "ec", "key_bits": key_bits}
+        self.vault.request("POST", "pki/issuers/generate/root/internal", json=body)
 
     def bundle(self, host: str) -> Path:
         return self.directory / host / "bundle.pem"
@@ -98,7 +104,7 @@ class VaultSite:
             "lab_issue_token": self.vault.token,
             "lab_issue_ca": str(self.cluster.ca_file),
         }
-        env = environment(self.directory)
+        env = environment(self.directory.parent)
         return Playbook({**base_variables, **variables}, self.directory / "rotation", self._inventory(), name, env)
 
     def steps(self, *tasks_from: str, **variables: Any) -> Playbook:
@@ -159,16 +165,20 @@ class VaultSite:
         return file
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def vault_site(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[VaultSite]:
     new_site = VaultSite(lab, tmp_path_factory.mktemp("rotation"))
     yield new_site
     for server in new_site.servers.values():
         server.stop()
+    new_site.cluster.stop()
 
 
 def environment(directory: Path) -> dict[str, str]:
-    """Return an environment that caches host facts, so that later runs do not gather them again."""
+    """Return an environment that caches host facts, so that later runs do not gather them again.
+
+    Tests that pass the same directory share the facts and one fork server.
+    """
     return {
         **FORKED_MODULES,
         "ANSIBLE_GATHERING": "smart",
@@ -203,11 +213,17 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
             rotate.run(ca_rotation_new="short", ca_rotation_ttl="24h"), "before root-1. No host was changed."
         )
 
-        # The root is missing on one host, although its trust role succeeded.
+        # The playbook creates a root, which is then missing on one host, although its trust role succeeded.
         other_bundle = [{"path": f"{vault_site.directory}/{{{{ inventory_hostname }}}}/other.pem"}]
-        broken = rotate.run("--limit", "localhost,host-1", trust_store_bundles=other_bundle)
+        broken = rotate.run("--limit", "localhost,host-1", ca_rotation_new="created", trust_store_bundles=other_bundle)
         assert_refused(broken, "self-signed and not in")
+        assert (
+            vault_site.pki.issuer("created").certificate.strip()
+            in (vault_site.directory / "host-1/other.pem").read_text()
+        )
         assert vault_site.default_issuer_name() == "root-1"
+
+        vault_site.create_root("root-2", "87600h")
 
         # The rotation is refused, because --limit excludes host-2.
         assert_refused(
@@ -376,7 +392,7 @@ class FileCaSite:
             "ca_rotation_directory": str(directory / "rotation"),
             "ca_rotation_wait": "4",
         }
-        self.rotate = Playbook(variables, directory / "rotation", inventory, ROTATE, environment(directory))
+        self.rotate = Playbook(variables, directory / "rotation", inventory, ROTATE, environment(directory.parent))
 
     def bundle(self, host: str) -> Path:
         return self.directory / f"{host}.pem"
@@ -467,9 +483,8 @@ def test_endpoint_scan_names_the_missing_hosts(tmp_path: Path) -> None:
     ]
     play = tmp_path / "play.json"
     play.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
-    assert_refused(
-        Playbook({}, tmp_path / "run", None, str(play)).run(), "hosts were not verified: host-9. Run the playbook again"
-    )
+    run = Playbook({}, tmp_path / "run", None, str(play), environment(tmp_path.parent)).run()
+    assert_refused(run, "hosts were not verified: host-9. Run the playbook again")
 
 
 def write_key_and_chain(authority: Authority, file: Path) -> None:

@@ -5,6 +5,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from pathlib import Path
+
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority import NewRoot
@@ -14,24 +17,30 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from integration.run_ansible import Ansible, check_and_apply_twice, task
 from lab import Lab
+from lab.vault import VaultCluster
 
 
-def test_a_root_is_rotated(lab: Lab) -> None:
-    cluster = lab.cluster("pki", nodes=1)
+@pytest.fixture
+def server(lab: Lab, tmp_path: Path) -> Iterator[VaultCluster]:
+    cluster = lab.cluster(f"pki-{tmp_path.name}", nodes=1, awskms=False)
     cluster.initialize()
-    client = cluster.client()
+    yield cluster
+    cluster.stop()
+
+
+def test_a_root_is_rotated(server: VaultCluster) -> None:
+    client = server.client()
     client.sys.enable_secrets_engine("pki", config={"max_lease_ttl": "1000h"})
-    # On a busy machine, generating an RSA key can take longer than the default timeout.
-    vault_client = VaultClient(Connection(cluster.addresses[0], ca_cert=str(cluster.ca_file), timeout=300))
-    vault_client.token = cluster.root_token
+    vault_client = VaultClient(Connection(server.addresses[0], ca_cert=str(server.ca_file)))
+    vault_client.token = server.root_token
     pki = VaultPki(vault_client.request)
     assert pki.issuers() == []
-    old, created = pki.prepare(NewRoot("old", "Root 1", "1000h"))
+    old, created = pki.prepare(NewRoot("old", "Root 1", "1000h", "ec"))
     assert created
     pki.activate("old")
-    new, created = pki.prepare(NewRoot("new", "Root 2", "1000h"))
+    new, created = pki.prepare(NewRoot("new", "Root 2", "1000h", "ec"))
     assert created
-    assert pki.prepare(NewRoot("new", "Root 2", "1000h")) == (new, False)
+    assert pki.prepare(NewRoot("new", "Root 2", "1000h", "ec")) == (new, False)
     assert pki.default_issuer_id() == old
     with pytest.raises(CaError, match="still the default"):
         pki.retire("old")
@@ -45,26 +54,25 @@ def test_a_root_is_rotated(lab: Lab) -> None:
         r"vault patch pki/roles/web issuer_ref=default",
     ):
         pki.retire("old")
-    headers = {"X-Vault-Token": cluster.root_token, "Content-Type": "application/merge-patch+json"}
-    url, body = f"{cluster.addresses[0]}/v1/pki/roles/web", b'{"issuer_ref": "default"}'
-    requests.patch(url, body, headers=headers, verify=str(cluster.ca_file), timeout=30).raise_for_status()
+    headers = {"X-Vault-Token": server.root_token, "Content-Type": "application/merge-patch+json"}
+    url, body = f"{server.addresses[0]}/v1/pki/roles/web", b'{"issuer_ref": "default"}'
+    requests.patch(url, body, headers=headers, verify=str(server.ca_file), timeout=30).raise_for_status()
     assert client.read("pki/roles/web")["data"]["max_ttl"] == 48 * 3600
     assert [pki.retire("old"), pki.retire("old")] == [True, False]
     assert pki.issuer("old").revoked
     assert not pki.issuer("new").revoked
 
 
-def test_ca_modules_work_end_to_end(lab: Lab, ansible: Ansible) -> None:
-    cluster = lab.cluster("pki-modules", nodes=1)
-    cluster.initialize()
-    client = cluster.client()
+def test_ca_modules_work_end_to_end(server: VaultCluster, ansible: Ansible) -> None:
+    client = server.client()
     client.sys.enable_secrets_engine("pki", config={"max_lease_ttl": "87600h"})
     client.sys.enable_secrets_engine("pki", path="default")
     client.write_data("pki/roles/servers", data={"allow_any_name": True})
     provider = {"provider": "vault_pki"}
     results = ansible.run(
         [
-            *check_and_apply_twice("ca_issuer", **provider, name="old", state="prepared"),
+            *check_and_apply_twice("ca_issuer", **provider, name="old", key_type="ec", state="prepared"),
+            # Only this root has the default RSA key, which takes seconds to generate.
             *check_and_apply_twice("ca_issuer", **provider, name="new", common_name="Root 2", state="prepared"),
             *check_and_apply_twice("ca_issuer", **provider, name="new", state="active"),
             task("ca_issuer", **provider, name="old", state="retired"),
@@ -78,9 +86,9 @@ def test_ca_modules_work_end_to_end(lab: Lab, ansible: Ansible) -> None:
             task("ca_issuer_info", **provider, pki_mount="elsewhere"),
             task("ca_issuer", **provider, name="short", state="prepared", key_type="ec", pki_mount="default"),
         ],
-        url=cluster.addresses[0],
-        ca_cert=str(cluster.ca_file),
-        token=cluster.root_token,
+        url=server.addresses[0],
+        ca_cert=str(server.ca_file),
+        token=server.root_token,
     )
     for first in (0, 4, 8, 13):
         assert [result["changed"] for result in results[first : first + 4]] == [True, True, False, False]

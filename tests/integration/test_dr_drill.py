@@ -11,6 +11,7 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
 from pathlib import Path
@@ -21,8 +22,8 @@ import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from lab import Lab
-from lab.drill import BUCKET, DrillLab
-from lab.playbook import FEWER_FORKS, FORKED_MODULES, ROOT, Playbook
+from lab.drill import BUCKET, DrillLab, dr_host
+from lab.playbook import FEWER_FORKS, FORKED_MODULES, ROOT, Finished, Playbook
 from lab.processes import wait_for
 
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
@@ -32,22 +33,11 @@ AFTER_INJECTION_TASK = "Fail if the fault was not injected"
 
 @pytest.fixture(scope="module")
 def site(lab: Lab) -> Iterator[DrillLab]:
+    """Provide the site. A test calls `prepare` with the drill parts whose servers it needs."""
     site = DrillLab(lab)
     site.env = FORKED_MODULES
-    for node in site.dr.nodes:
-        node.pause()
     yield site
     site.stop()
-
-
-@pytest.fixture
-def dr_cluster(site: DrillLab) -> Iterator[None]:
-    """Resume the DR cluster for one test. Its empty nodes use CPU time, because they keep trying to join each other."""
-    for node in site.dr.nodes:
-        node.resume()
-    yield
-    for node in site.dr.nodes:
-        node.pause()
 
 
 def read_newest_record(directory: Path) -> dict[str, Any]:
@@ -66,8 +56,8 @@ def join_findings(record: dict[str, Any]) -> str:
     return " ".join(finding["text"] for finding in record["findings"])
 
 
-@pytest.mark.usefixtures("dr_cluster")
 def test_rehearsal_stops_nothing_and_passes(site: DrillLab, tmp_path: Path) -> None:
+    site.prepare(*site.parts)
     heartbeats = {mode: {"url": f"{site.lab.receiver.http}/ping-{mode}"} for mode in ("rehearsal", "drill")}
     run = site.playbook(dr_drill_records=str(tmp_path), dr_drill_heartbeats=heartbeats).run()
     assert run.rc == 0, run.output
@@ -80,10 +70,10 @@ def test_rehearsal_stops_nothing_and_passes(site: DrillLab, tmp_path: Path) -> N
     assert site.lab.receiver.arrived("emergency") == []
 
 
-@pytest.mark.parametrize("parts", [["logs", "certificates"], ["host_detection"], ["monitoring"]], ids="-".join)
-def test_killed_drill_is_rolled_back_and_recorded(site: DrillLab, tmp_path: Path, parts: list[str]) -> None:
-    if not set(parts) <= set(site.parts):
-        pytest.skip(" ".join(site.left_out))
+def test_killed_drills_are_rolled_back_and_recorded(site: DrillLab, tmp_path: Path) -> None:
+    # The monitoring part comes last, because its alert would abort the next drill.
+    parts = [part for part in ("logs", "certificates", "host_detection", "monitoring") if part in site.parts]
+    site.prepare(*parts)
     for part in parts:
         run = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_rollback_after=20).start("--tags", part)
         run.wait_for_task(AFTER_INJECTION_TASK)
@@ -93,20 +83,12 @@ def test_killed_drill_is_rolled_back_and_recorded(site: DrillLab, tmp_path: Path
         timer_file = Path(fault["directory"], f"{part.replace('_', '-')}.rolled-back")
         wait_for("the rollback timer has run", timer_file.exists, 120)
         wait_for("the service responds", partial(_is_responding, site, fault["commands"]["check"][-1]))
-    # Wait for the alert to resolve, because a firing alert would abort the next drill.
-    wait_for("the alert has resolved", lambda: not _fetch_alerts(site, "PrometheusDown"), 300)
+    site.prepare("alerting")
     rerun = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
     assert rerun.rc == 0, rerun.output
     for part, (_name, killed) in zip(parts, chain.read_records(tmp_path)[:-1], strict=True):
         assert (killed["outcome"], killed["verdict"]) == ("aborted", "failed")
         assert [(result["name"], result["verdict"]) for result in killed["parts"]] == [(part, "aborted")]
-
-
-def _fetch_alerts(site: DrillLab, name: str) -> list[dict[str, Any]]:
-    response = requests.get(f"{site.alertmanager.url}/api/v2/alerts", {"filter": f"alertname={name}"}, timeout=30)
-    response.raise_for_status()
-    alerts: list[dict[str, Any]] = response.json()
-    return alerts
 
 
 def _is_responding(site: DrillLab, url: str) -> bool:
@@ -135,33 +117,8 @@ def _damaged_newest_snapshot(site: DrillLab) -> Iterator[str]:
             s3.delete_object(Bucket=BUCKET, Key=key)
 
 
-@pytest.mark.usefixtures("dr_cluster")
-def test_next_drill_cleans_up_a_killed_restore_and_skips_a_damaged_snapshot(site: DrillLab, tmp_path: Path) -> None:
-    run = site.drill_playbook(dr_drill_records=str(tmp_path)).start("--tags", "vault")
-    run.wait_for_task("Wait for the Raft peers and restore the snapshot on the leader")
-    run.kill_all()
-    assert list(tmp_path.glob("recovery-*/**/*.snap"))
-    # A rehearsal fails and deletes nothing. A drill of another DR cluster deletes nothing either.
-    assert site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault").rc == 2
-    content, mark = (tmp_path / "dr-cluster.restored").read_text(), tmp_path / "dr-cluster.restored"
-    mark.write_text(json.dumps({**json.loads(content), "hosts": "another-1 another-2"}))
-    other = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
-    assert "left production secrets on another-1 another-2, and the DR cluster is" in other.flat_output
-    mark.write_text(content)
-    # One restore checks both cases, because a restore is the most expensive part of a drill.
-    with _damaged_newest_snapshot(site) as damaged:
-        rerun = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
-    assert rerun.rc == 0, rerun.output
-    assert f"Snapshot {damaged} cannot be used" in join_findings(read_newest_record(tmp_path))
-    outcomes = [
-        (record["mode"], record["outcome"], record["verdict"]) for _name, record in chain.read_records(tmp_path)
-    ]
-    assert (outcomes[0], outcomes[-1]) == (("drill", "aborted", "failed"), ("drill", "completed", "passed"))
-    assert not mark.exists()
-    assert list(tmp_path.glob("recovery-*/**/*.snap")) == []
-
-
 def test_records_are_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
+    site.prepare("certificates")
     client, records = site.ca.client(), tmp_path / "records"
     client.sys.enable_secrets_engine("transit")
     client.secrets.transit.create_key("dr-drill", key_type="ed25519")
@@ -172,7 +129,9 @@ def test_records_are_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
         "ca_cert": str(site.ca.ca_file),
         "token": site.ca.root_token,
     }
-    run = site.playbook(dr_drill_records=str(records), dr_drill_signature=signer).run("--tags", "alerting", "-vvv")
+    rehearsal = site.playbook(dr_drill_records=str(records), dr_drill_signature=signer)
+    # This run executes every module from its AnsiballZ payload, as in production.
+    run = replace(rehearsal, env=FEWER_FORKS).run("--tags", "alerting", "-vvv")
     assert run.rc == 0, run.output
     assert read_newest_record(records)["signature"]["value"].startswith("vault:v1:")
     assert site.ca.root_token not in run.output
@@ -180,7 +139,7 @@ def test_records_are_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
         {**site.variables, "dr_drill_records": str(records), "dr_drill_verify_signature": signer},
         tmp_path / "verify",
         name="playbooks/verify_drill_records.yml",
-        env=FEWER_FORKS,
+        env=site.env,
     )
     valid_run = verify.run()
     assert valid_run.rc == 0, valid_run.output
@@ -197,20 +156,28 @@ def test_records_are_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
     assert verify.run(dr_drill_known_sha256="0" * 64, dr_drill_verify_signature={}).rc == 2
     # A later drill does not sign the rewritten record.
     file.write_text(json.dumps({**rewritten, "signature": None}))
-    run = site.playbook(dr_drill_records=str(records), dr_drill_signature=signer).run("--tags", "alerting")
+    run = rehearsal.run("--tags", "alerting")
     assert run.rc == 0, run.output
     assert f"{file.name} is not signed" in verify.run().flat_output
     assert "There are no drill records" in verify.run(dr_drill_records=str(tmp_path / "another")).flat_output
 
 
-def test_next_part_waits_for_the_alerts_of_a_failed_part(site: DrillLab, tmp_path: Path) -> None:
+def test_drill_continues_after_failed_parts_and_waits_for_their_alerts(
+    site: DrillLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The logs part misses its objective, and the host of the certificates part is unreachable."""
+    site.prepare("logs")
+    unreachable = {"ansible_connection": "ssh", "ansible_host": "127.0.0.1", "ansible_port": 1}
+    monkeypatch.setitem(site.hosts, "unreachable", unreachable)
     wrong_backend = {**site.variables["dr_drill_logs_secondary"], "query": '{job="another"}'}
     overrides = {
         "dr_drill_logs_secondary": wrong_backend,
         "dr_drill_logs_objective": 2,
         "dr_drill_finding_owner": "bob",
+        "dr_drill_certificates_fault": {**site.variables["dr_drill_certificates_fault"], "host": "unreachable"},
     }
-    running = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).start("--tags", "logs,alerting")
+    drill = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides)
+    running = drill.start("--tags", "logs,certificates,alerting")
     running.wait_for_task(AFTER_INJECTION_TASK)
     ends_at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 15))
     alert = {"labels": {"alertname": "LokiNotReady", "severity": "critical"}, "endsAt": ends_at}
@@ -218,99 +185,76 @@ def test_next_part_waits_for_the_alerts_of_a_failed_part(site: DrillLab, tmp_pat
     run = running.finish()
     assert run.rc == 2
     record = read_newest_record(tmp_path)
-    assert find_part(record, "alerting")["started_at"][:19] >= ends_at[:19], "the drill waits for its own alerts"
+    assert find_part(record, "certificates")["started_at"][:19] >= ends_at[:19], "the drill waits for its own alerts"
     assert (record["outcome"], record["verdict"]) == ("completed", "failed")
-    assert [part["verdict"] for part in record["parts"]] == ["failed", "passed"]
+    assert [part["verdict"] for part in record["parts"]] == ["failed", "failed", "passed"]
     assert re.search(r"secondary did not return the line \S+ within 2 seconds", join_findings(record))
     assert record["findings"][0]["owner"] == "bob"
     assert find_part(record, "logs")["fault"]["rolled_back_by"] == "drill"
     assert re.search(r"secondary did not return the line \S+ within 2 seconds", run.flat_output)
 
-    stopped = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_stop_on_failure=True, **overrides).run(
-        "--tags", "logs,alerting"
-    )
+    findings = record["findings"]
+    assert [finding["part"] for finding in findings].count("logs") == 1
+    stopped = drill.run("--tags", "logs,alerting", dr_drill_stop_on_failure=True)
     assert stopped.rc == 2
     record = read_newest_record(tmp_path)
     assert record["outcome"] == "aborted"
     assert [part["name"] for part in record["parts"]] == ["logs"]
-    assert len(record["findings"]) == 1, "the previous drill's finding must be reused, although the log line differs"
+    assert len(record["findings"]) == len(findings), "the finding must be reused, although the log line differs"
 
 
-def test_fault_without_effect_and_lost_alert_fail_their_parts(site: DrillLab, tmp_path: Path) -> None:
+def test_missing_isolation_fault_without_effect_and_lost_alert_fail_their_parts(site: DrillLab, tmp_path: Path) -> None:
+    site.prepare("vault", "logs")
+    port = int(site.alertmanager.address.rpartition(":")[2])
     fault = site.variables["dr_drill_logs_fault"]
     overrides = {
+        "dr_drill_vault_unreachable": [{"host": "127.0.0.1", "port": port}],
         "dr_drill_logs_fault": {**fault, "commands": {**fault["commands"], "inject": ["true"]}},
         "dr_drill_fault_wait": 1,
         "dr_drill_receiver": {"type": "webhook", "url": f"{site.lab.receiver.http}/control/nothing"},
         "dr_drill_alerting_objective": 2,
         "dr_drill_heartbeats": {"drill": {"url": f"{site.lab.receiver.http}/ping"}},
     }
-    run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "logs,alerting")
+    run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "vault,logs,alerting")
     assert run.rc == 2
     assert [len(site.lab.receiver.arrived(name)) for name in ("ping", "ping/fail")] == [0, 1]
     record = read_newest_record(tmp_path)
-    assert [part["verdict"] for part in record["parts"]] == ["failed", "failed"]
+    assert [part["verdict"] for part in record["parts"]] == ["failed", "failed", "failed"]
+    assert "vault-dr-1 reaches 127.0.0.1" in join_findings(record)
+    assert [node.health() for node in site.dr.nodes] == [501, 501, 501]
     assert "The fault had no effect and was rolled back" in join_findings(record)
     assert "DR_DRILL_TEST did not arrive at the webhook receiver within 2 s" in join_findings(record)
 
 
-@pytest.mark.usefixtures("dr_cluster")
-def test_restore_is_refused_if_the_dr_cluster_is_not_isolated(site: DrillLab, tmp_path: Path) -> None:
-    port = int(site.alertmanager.address.rpartition(":")[2])
-    overrides = {"dr_drill_vault_unreachable": [{"host": "127.0.0.1", "port": port}]}
-    run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "vault")
-    assert run.rc == 2
-    assert f"vault-dr-1 reaches 127.0.0.1:{port}" in join_findings(
-        read_newest_record(tmp_path)
-    ) or "vault-dr-1 reaches" in join_findings(read_newest_record(tmp_path))
-    assert [node.health() for node in site.dr.nodes] == [501, 501, 501]
-
-
-@pytest.mark.usefixtures("dr_cluster")
-def test_restore_is_refused_if_the_dr_cluster_is_not_empty(site: DrillLab, tmp_path: Path) -> None:
-    site.dr.initialize(shares=1, threshold=1, wait_voters=False)
+def test_restore_is_refused_if_the_dr_cluster_is_not_empty(
+    site: DrillLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    site.prepare()
+    cluster = site.lab.cluster("occupied", nodes=1)
     try:
-        run = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
-        assert run.rc == 2
+        cluster.initialize(shares=1, threshold=1)
+        (node,) = cluster.nodes
+        monkeypatch.setitem(site.hosts, "occupied", dr_host(cluster, node))
+        drill = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_vault_hosts=["occupied"])
+        assert drill.run("--tags", "vault").rc == 2
         assert "is initialized and holds the data of the cluster" in join_findings(read_newest_record(tmp_path))
         # The data is also kept if a killed drill's state file names a different cluster ID.
-        hosts = " ".join(f"vault-dr-{number}" for number in (1, 2, 3))
-        mark = {"hosts": hosts, "cluster_id": "of production", "recovery": "recovery-killed"}
+        mark = {"hosts": "occupied", "cluster_id": "of production", "recovery": "recovery-killed"}
         (tmp_path / "dr-cluster.restored").write_text(json.dumps(mark))
-        assert site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault").rc == 2
+        assert drill.run("--tags", "vault").rc == 2
         findings = join_findings(read_newest_record(tmp_path))
-        assert f"Data was not deleted from these nodes: {site.dr.nodes[0].address} in cluster " in findings
+        assert f"Data was not deleted from these nodes: {node.address} in cluster " in findings
         assert "Nothing was stopped or deleted." in findings
-        assert site.dr.nodes[0].health() == 200
+        assert node.health() == 200
     finally:
-        site.dr.wipe_and_start()
-
-
-def test_unreachable_host_fails_only_its_part(site: DrillLab, tmp_path: Path) -> None:
-    unreachable = {"ansible_connection": "ssh", "ansible_host": "127.0.0.1", "ansible_port": 1}
-    site.hosts["unreachable"] = unreachable
-    try:
-        fault = {**site.variables["dr_drill_logs_fault"], "host": "unreachable"}
-        run = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_logs_fault=fault).run(
-            "--tags", "logs,alerting"
-        )
-    finally:
-        del site.hosts["unreachable"]
-    assert run.rc == 2
-    record = read_newest_record(tmp_path)
-    assert [part["verdict"] for part in record["parts"]] == ["failed", "passed"]
-    assert record["outcome"] == "completed"
+        cluster.stop()
 
 
 def test_real_alert_aborts_the_drill(site: DrillLab, tmp_path: Path) -> None:
-    alert = {"labels": {"alertname": "VaultDown", "severity": "critical", "for": "this test"}}
-    url = f"{site.alertmanager.url}/api/v2/alerts"
-    assert requests.post(url, json=[alert], timeout=5).ok
-    try:
-        run = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "logs,alerting")
-    finally:
-        resolved_alert = {**alert, "endsAt": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - 1))}
-        assert requests.post(url, json=[resolved_alert], timeout=5).ok
+    site.prepare("logs")
+    alert = {"labels": {"alertname": "VaultDown", "severity": "critical"}}
+    assert requests.post(f"{site.alertmanager.url}/api/v2/alerts", json=[alert], timeout=5).ok
+    run = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "logs,alerting")
     assert run.rc == 2
     record = read_newest_record(tmp_path)
     assert (record["outcome"], record["abort_reason"]) == ("aborted", "a real alert is firing: VaultDown")
@@ -318,6 +262,7 @@ def test_real_alert_aborts_the_drill(site: DrillLab, tmp_path: Path) -> None:
 
 
 def test_no_drill_starts_during_another_or_after_tampering(site: DrillLab, tmp_path: Path) -> None:
+    site.prepare("alerting")
     first = site.playbook(dr_drill_records=str(tmp_path)).start("--tags", "alerting")
     first.wait_for_task("Check whether a real alert is firing")
     first.pause()
@@ -337,46 +282,92 @@ def test_no_drill_starts_during_another_or_after_tampering(site: DrillLab, tmp_p
 @pytest.mark.parametrize(
     ("changed", "tags", "expected"),
     [
-        ({"dr_drill_confirm": "production"}, "logs", "This drill stops services in 'lab'"),
-        ({"dr_drill_window": {}}, "logs", "is outside the maintenance window"),
-        ({"dr_drill_operator": ""}, "logs", "Set dr_drill_operator to the name of the operator"),
-        ({"dr_drill_alertmanagers": []}, "logs", "Set dr_drill_alertmanagers"),
-        ({"dr_drill_logs_hosts": []}, "logs", "The logs part needs dr_drill_logs_hosts"),
+        (
+            {
+                "dr_drill_confirm": "production",
+                "dr_drill_window": {},
+                "dr_drill_operator": "",
+                "dr_drill_alertmanagers": [],
+            },
+            "logs",
+            [
+                "This drill stops services in 'lab'",
+                "is outside the maintenance window",
+                "Set dr_drill_operator to the name of the operator",
+                "Set dr_drill_alertmanagers",
+            ],
+        ),
+        ({"dr_drill_logs_hosts": []}, "logs", ["The logs part needs dr_drill_logs_hosts"]),
         (
             {"dr_drill_logs_fault": {"systemd_unit": "loki"}},
             "logs",
-            "dr_drill_logs_fault needs a host and exactly one of",
+            ["dr_drill_logs_fault needs a host and exactly one of"],
         ),
-        ({}, "nothing", "No part is selected, or a selected part does not exist"),
+        ({}, "nothing", ["No part is selected, or a selected part does not exist"]),
     ],
+    ids=["settings", "missing variable", "fault", "no part"],
 )
-def test_bad_options_fail(site: DrillLab, tmp_path: Path, changed: dict[str, Any], tags: str, expected: str) -> None:
+def test_bad_options_fail(
+    site: DrillLab, tmp_path: Path, changed: dict[str, Any], tags: str, expected: list[str]
+) -> None:
     directory = tmp_path / "records"
     run = site.drill_playbook(**{"dr_drill_records": str(directory), **changed}).run("--tags", tags)
     assert run.rc == 2
-    assert expected in run.flat_output
+    assert [message for message in expected if message not in run.flat_output] == []
     assert not directory.exists()
 
 
-# This must be the last test. The alert about the primary Prometheus server keeps firing and would abort other drills.
-@pytest.mark.usefixtures("dr_cluster")
-def test_drill_runs_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    # This drill runs every module from its AnsiballZ payload, as in production.
-    site.env = FEWER_FORKS
-    metrics = tmp_path / "drill.prom"
-    started = time.monotonic()
+@dataclass(frozen=True)
+class FullDrill:
+    """A drill of all parts, which follows a killed restore and finds that the newest snapshot is damaged.
+
+    Attributes:
+        refused: the runs between the killed restore and the full drill: a rehearsal, and a drill of another DR cluster.
+        dr_health: the status of sys/health on each DR node after the full drill.
+    """
+
+    run: Finished
+    directory: Path
+    metrics: Path
+    damaged_snapshot: str
+    refused: list[Finished]
+    dr_health: list[int | None]
+
+
+@pytest.fixture(scope="module")
+def full_drill(site: DrillLab, tmp_path_factory: pytest.TempPathFactory) -> FullDrill:
+    """Run one drill for several tests, because a restore is the most expensive part of a drill."""
+    directory = tmp_path_factory.mktemp("full-drill") / "records"
+    site.prepare("vault")
+    drill = site.drill_playbook(dr_drill_records=str(directory))
+    killed = drill.start("--tags", "vault")
+    killed.wait_for_task("Wait for the Raft peers and restore the snapshot on the leader")
+    killed.kill_all()
+    assert list(directory.glob("recovery-*/**/*.snap"))
+
+    refused = [site.playbook(dr_drill_records=str(directory)).run("--tags", "vault")]
+    mark = directory / "dr-cluster.restored"
+    content = mark.read_text()
+    mark.write_text(json.dumps({**json.loads(content), "hosts": "another-1 another-2"}))
+    refused.append(drill.run("--tags", "vault"))
+    mark.write_text(content)
+
+    site.prepare(*site.parts)
+    metrics = directory.with_name("drill.prom")
     hooks = {name: {"url": f"{site.lab.receiver.http}/hook-{name}"} for name in ("start", "end")}
-    directory = tmp_path / "records"
-    overrides = {"dr_drill_metrics_file": str(metrics), "dr_drill_hooks": hooks, "dr_drill_records": str(directory)}
-    run = site.drill_playbook(**overrides).run(timeout=600)
-    duration = time.monotonic() - started
+    with _damaged_newest_snapshot(site) as damaged:
+        run = drill.run(timeout=600, dr_drill_metrics_file=str(metrics), dr_drill_hooks=hooks)
     assert run.rc == 0, run.output
-    record = read_newest_record(directory)
+    return FullDrill(run, directory, metrics, damaged, refused, [node.health() for node in site.dr.nodes])
+
+
+def test_drill_runs_all_parts(site: DrillLab, full_drill: FullDrill, capsys: pytest.CaptureFixture[str]) -> None:
+    record = read_newest_record(full_drill.directory)
     assert (record["mode"], record["outcome"], record["verdict"]) == ("drill", "completed", "passed")
     assert [part["verdict"] for part in record["parts"]] == ["passed"] * len(site.parts)
     with capsys.disabled():
         measured = {part["name"]: round(part["measured"], 1) for part in record["parts"]}
-        sys.stdout.write(f"\nduration of the drill in seconds: {duration:.0f}; measured: {measured}\n")
+        sys.stdout.write(f"\nmeasured by the drill, in seconds: {measured}\n")
     faults = [part["fault"] for part in record["parts"] if part["fault"]]
     assert [fault["rolled_back_by"] for fault in faults] == ["drill"] * len(faults)
     assert len(faults) == len(site.parts) - 2
@@ -385,11 +376,31 @@ def test_drill_runs_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.Cap
     )
     assert find_part(record, "vault")["measurements"]["rpo_seconds"] > 0
     assert "renewal without the CA failed with status 1" in find_part(record, "certificates")["evidence"]
-    assert [node.health() for node in site.dr.nodes] == [501, 501, 501], "the DR cluster is empty again"
-    assert list(directory.glob("recovery-*/**/*.snap")) == [], "the copy of the snapshot is deleted"
-    passed = re.findall(r'^custodes_drill_last_passed_timestamp_seconds{part="(\w+)"} [1-9]', metrics.read_text(), re.M)
-    assert passed == sorted(site.parts)
+
+
+def test_drill_writes_metrics_and_calls_its_hooks(site: DrillLab, full_drill: FullDrill) -> None:
+    pattern = r'^custodes_drill_last_passed_timestamp_seconds{part="(\w+)"} [1-9]'
+    assert re.findall(pattern, full_drill.metrics.read_text(), re.M) == sorted(site.parts)
     assert [len(site.lab.receiver.arrived(f"hook-{name}")) for name in ("start", "end")] == [1, 1]
+
+
+def test_drill_leaves_no_secrets_behind(site: DrillLab, full_drill: FullDrill) -> None:
+    assert full_drill.dr_health == [501, 501, 501], "the DR cluster is empty again"
+    assert not (full_drill.directory / "dr-cluster.restored").exists()
+    assert list(full_drill.directory.glob("recovery-*/**/*.snap")) == [], "the copies of the snapshot are deleted"
     secret = site.seed.recovery.secret_id
-    assert secret not in run.output
-    assert all(secret not in file.read_text() for file in directory.rglob("*.json"))
+    assert secret not in full_drill.run.output
+    assert all(secret not in file.read_text() for file in full_drill.directory.rglob("*.json"))
+
+
+def test_only_a_drill_of_the_same_dr_cluster_cleans_up_a_killed_restore(full_drill: FullDrill) -> None:
+    rehearsal, other = full_drill.refused
+    assert rehearsal.rc == 2
+    assert "left production secrets on another-1 another-2, and the DR cluster is" in other.flat_output
+    _name, killed = chain.read_records(full_drill.directory)[0]
+    assert (killed["mode"], killed["outcome"], killed["verdict"]) == ("drill", "aborted", "failed")
+
+
+def test_drill_skips_a_damaged_snapshot(full_drill: FullDrill) -> None:
+    findings = join_findings(read_newest_record(full_drill.directory))
+    assert f"Snapshot {full_drill.damaged_snapshot} cannot be used" in findings

@@ -6,14 +6,13 @@
 from __future__ import annotations
 
 import json
-import os
-import subprocess
 import sys
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
-ROOT = Path(__file__).parents[2]
+from lab.playbook import FEWER_FORKS, ROOT, Playbook
+
 HOOK = ROOT / "roles/dr_drill/tasks/hook.yml"
 
 
@@ -35,22 +34,10 @@ def test_response_headers_do_not_stop_the_drill(tmp_path: Path) -> None:
             {"import_tasks": str(HOOK), "vars": {"__dr_drill_hook": {"url": f"{url}/{header}", "body": {}}}}
             for header in ("Ansible-Facts", "Unreachable", "Ansible-Stats")
         ]
-        variables = {"ansible_python_interpreter": sys.executable, "ansible_pipelining": True}
+        variables = {"ansible_python_interpreter": sys.executable}
         play = {"hosts": "localhost", "gather_facts": False, "vars": variables, "tasks": tasks}
         (tmp_path / "play.yml").write_text(json.dumps([play]))
-        result = subprocess.run(
-            [Path(sys.executable).with_name("ansible-playbook"), "play.yml"],
-            cwd=tmp_path,
-            env={
-                **os.environ,
-                "ANSIBLE_HOME": str(tmp_path),
-                "ANSIBLE_COLLECTIONS_PATH": str(ROOT / ".venv/collections"),
-            },
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            check=False,
-        )
+        run = Playbook({}, tmp_path / "run", None, str(tmp_path / "play.yml"), FEWER_FORKS).run()
         server.shutdown()
-    assert result.returncode == 0, result.stdout + result.stderr
-    assert "request failed with status" not in result.stdout
+    assert run.rc == 0, run.output
+    assert "request failed with status" not in run.output

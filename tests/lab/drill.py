@@ -13,11 +13,12 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -41,6 +42,7 @@ from .playbook import ROOT, Playbook, take_snapshot
 from .processes import Server, free_port
 from .prometheus import Prometheus
 from .seed import seed
+from .vault import VaultCluster, VaultNode
 
 DR_DRILL = "playbooks/dr_drill.yml"
 RULES = ROOT / "roles" / "monitoring_rules" / "files" / "monitoring-health.rules.yml"
@@ -104,6 +106,17 @@ class Shipper:
         self._stop.set()
 
 
+def dr_host(cluster: VaultCluster, node: VaultNode) -> dict[str, Any]:
+    """Return the inventory variables of a node of a DR cluster."""
+    return {
+        "vault_api_addr": node.address,
+        "vault_recovery_stop_command": cluster.command(node, "stop"),
+        "vault_recovery_start_command": cluster.command(node, "start"),
+        "vault_recovery_lock_path": str(node.config_file.with_name("recovery.lock")),
+        "dr_drill_vault_data_path": str(node.data),
+    }
+
+
 class DrillLab:
     """The site of the drill.
 
@@ -122,6 +135,7 @@ class DrillLab:
         self.directory.mkdir(mode=0o700)
         self.records = self.directory / "records"
         self._ends: list[Callable[[], None]] = []
+        self._servers: dict[str, Sequence[Server]] = {}
         self.left_out: list[str] = []
         self.variables: dict[str, Any] = {
             "ansible_python_interpreter": sys.executable,
@@ -140,6 +154,26 @@ class DrillLab:
         """Stop all servers that the lab does not stop."""
         while self._ends:
             self._ends.pop()()
+
+    def prepare(self, *parts: str) -> None:
+        """Remove all alerts, and run only the servers of these drill parts, because idle servers use CPU time."""
+        for prometheus in self._servers["monitoring"]:
+            # Prometheus would take a pause for an outage, and would raise alerts for its old samples.
+            prometheus.kill()
+            shutil.rmtree(prometheus.directory / prometheus.name, ignore_errors=True)
+        # Alertmanager keeps its alerts only in memory.
+        self.alertmanager.kill()
+        self.alertmanager.start()
+        for webhook in ("alerts", "emergency"):
+            self.lab.receiver.forget(webhook)
+        needed = [server for part in parts for server in self._servers.get(part, ())]
+        for server in {server for servers in self._servers.values() for server in servers}.difference(needed):
+            server.pause()
+        for server in needed:
+            server.resume()
+            server.launch()
+        for server in needed:
+            server.wait_ready()
 
     def playbook(self, **overrides: Any) -> Playbook:
         """Return the playbook of a rehearsal, with its variables and inventory."""
@@ -198,13 +232,8 @@ class DrillLab:
         dr = self.lab.cluster("drill-dr")
         self.dr = dr
         for number, node in enumerate(dr.nodes, start=1):
-            self.hosts[f"vault-dr-{number}"] = {
-                "vault_api_addr": node.address,
-                "vault_recovery_stop_command": dr.command(node, "stop"),
-                "vault_recovery_start_command": dr.command(node, "start"),
-                "vault_recovery_lock_path": str(node.config_file.with_name("recovery.lock")),
-                "dr_drill_vault_data_path": str(node.data),
-            }
+            self.hosts[f"vault-dr-{number}"] = dr_host(dr, node)
+        self._servers["vault"] = dr.nodes
         self.variables |= {
             "dr_drill_vault_unreachable": [{"host": "127.0.0.1", "port": 1}],
             "vault_recovery_ca_cert": str(dr.ca_file),
@@ -253,9 +282,10 @@ class DrillLab:
             }
             config = fluent_bit_config.render(options, "yaml")
             self._started(FluentBit(binary, self.directory / "fluent-bit", config, port))
-        self.primary_loki = servers["primary"]
+        self._servers["logs"] = list(servers.values())
+        primary, self._secondary_loki = servers.values()
         backends = {name: {"name": name, "type": "loki", "url": loki.url} for name, loki in servers.items()}
-        fault = self._fault("loki", f"{self.primary_loki.url}/ready", self.primary_loki.become)
+        fault = self._fault("loki", f"{primary.url}/ready", primary.become)
         self.variables |= {
             "dr_drill_logs_fault": fault,
             "dr_drill_logs_hosts": ["site"],
@@ -268,10 +298,11 @@ class DrillLab:
         ca = self.ca = self.lab.cluster("drill-ca", nodes=1)
         ca.initialize(wait_voters=False)
         ca.wait_active()
+        self._servers["certificates"] = ca.nodes
         client = ca.client()
         client.sys.enable_secrets_engine("pki", config={"max_lease_ttl": "8760h"})
         root = client.secrets.pki.generate_root("internal", "lab root", {"ttl": "8760h"})["data"]["certificate"]
-        role = {"allow_localhost": True, "allow_ip_sans": True, "max_ttl": "72h"}
+        role = {"allow_localhost": True, "allow_ip_sans": True, "max_ttl": "72h", "key_type": "ec"}
         client.secrets.pki.create_or_update_role("web", role)
         node, file, renew_config = ca.nodes[0], self.directory / "web.pem", self.directory / "renew.json"
         token = {"url": node.address, "token": ca.root_token, "ca_cert": str(ca.ca_file)}
@@ -326,6 +357,7 @@ class DrillLab:
                 primary.start()
 
         self.alertmanager = alertmanager
+        self._servers["monitoring"] = [primary, secondary]
         self.variables |= {
             "dr_drill_alertmanagers": [alertmanager.url],
             "dr_drill_monitoring_fault": self._fault("prometheus", f"{primary.url}/-/ready", become),
@@ -340,16 +372,19 @@ class DrillLab:
         directory.mkdir(mode=0o700)
         agent, config = directory / "custodes.pyz", directory / "detect.json"
         agent.write_bytes(zipapp.build(sys.executable))
+        # With its own log store, this part's fault can be active together with the fault of the logs part.
+        loki = self._secondary_loki
+        self._servers["host_detection"] = [loki]
         content = {
             "state_directory": str(directory / "state"),
             "log_directory": str(directory / "log"),
-            "infrastructure": {"log_store": {"type": "loki", "url": self.primary_loki.url}},
+            "infrastructure": {"log_store": {"type": "loki", "url": loki.url}},
             "delivery": {
                 "destinations": [{"name": "emergency", "type": "webhook", "url": f"{self.lab.receiver.http}/emergency"}]
             },
         }
         write_private(config, json.dumps(content).encode())
-        fault = self._fault("loki", f"{self.primary_loki.url}/ready", self.primary_loki.become)
+        fault = self._fault("log-store", f"{loki.url}/ready", loki.become)
         receiver = {"type": "webhook", "url": f"{self.lab.receiver.http}/control/emergency"}
         self.variables |= {
             "dr_drill_parts": self.parts,
