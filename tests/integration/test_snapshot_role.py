@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import io
 import json
+import shutil
 import zipfile
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -19,7 +20,7 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from lab.binaries import vault_binary
-from lab.hosts import Hosts, wheels
+from lab.hosts import Hosts, agent_venv, wheels
 from lab.pki import Authority, write_private
 from lab.playbook import FEWER_FORKS, Finished, Playbook
 from lab.processes import LabError, wait_for
@@ -31,7 +32,15 @@ SERVICE = "custodes-snapshot.service"
 
 VAULT_UNIT = """\
 [Service]
+Environment=GOMAXPROCS=1 GOGC=300
 ExecStart=/srv/vault server -config=/srv/lab/vault.json
+"""
+START_VAULT = """
+mkdir -p /opt/vault /etc/vault.d /var/lib/prometheus/node-exporter
+cp /srv/lab/ca.pem /etc/vault.d/ca.pem
+cp /srv/lab/vault.service /etc/systemd/system/vault.service
+systemctl daemon-reload
+systemctl start vault
 """
 
 
@@ -73,13 +82,19 @@ class Site:
         assert self.root_token not in finished.output
         return finished
 
+    def reconfigure(self, **changed: Any) -> Finished:
+        """Run the playbook without the installation of the agent, which is slow and would change nothing."""
+        unchanged = {f"__vault_snapshot_{name}": {"changed": False} for name in ("packages_installed", "installed")}
+        return self.converge("--start-at-task=Grant the agent access to Vault", **unchanged, **changed)
+
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+def new_site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     directory = tmp_path_factory.mktemp("site")
     shared = directory / "shared"
     shared.mkdir()
-    with Hosts(directory / "hosts", ["vault-1"], {vault_binary(): "/srv/vault", shared: "/srv/lab"}) as hosts:
+    mounts = {vault_binary(): "/srv/vault", agent_venv(): "/srv/venv.tar", shared: "/srv/lab"}
+    with Hosts(directory / "hosts", ["vault-1"], mounts) as hosts:
         host = hosts.host("vault-1")
         authority = Authority(directory / "pki")
         cert_file, key_file = authority.issue("vault-1", ["vault-1", host.address])
@@ -88,14 +103,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
             (shared / name).write_bytes(source.read_bytes())
         (shared / "vault.service").write_text(VAULT_UNIT)
         (shared / "vault.json").write_text(json.dumps(vault_config(url)))
-        for command in (
-            "mkdir -p /opt/vault /etc/vault.d /var/lib/prometheus/node-exporter",
-            "cp /srv/lab/ca.pem /etc/vault.d/ca.pem",
-            "cp /srv/lab/vault.service /etc/systemd/system/vault.service",
-            "systemctl daemon-reload",
-            "systemctl start vault",
-        ):
-            hosts.run("vault-1", *command.split())
+        hosts.run("vault-1", "sh", "-ec", START_VAULT)
         client = hvac.Client(url=url, verify=str(authority.ca_file))
         wait_for("Vault answers", lambda: is_responding(client))
         keys = client.sys.initialize(1, 1)
@@ -145,39 +153,83 @@ WATCHED_DIRECTORIES = (
 )
 
 
+@dataclass
+class DryRun:
+    """A run in check mode, and the state of the host and of Vault before and after the run."""
+
+    finished: Finished
+    before: list[Any]
+    after: list[Any]
+
+
+@dataclass
+class Installation:
+    """The snapshots and metrics after the first run, and the results of two more runs."""
+
+    snapshots: list[str]
+    metrics: str
+    reruns: list[Finished]
+    snapshots_after_reruns: list[str]
+
+
+@pytest.fixture(scope="module")
+def packages(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    """Return the variable for a directory with only the wheel of hvac, because each wheel takes seconds."""
+    directory = tmp_path_factory.mktemp("wheels")
+    (wheel,) = wheels().glob("hvac-*.whl")
+    shutil.copy(wheel, directory)
+    return {"vault_snapshot_wheels": str(directory)}
+
+
+@pytest.fixture(scope="module")
+def dry_run(new_site: Site, packages: dict[str, str]) -> DryRun:
+    def state() -> list[Any]:
+        listing = f"ls -lA --time-style=full-iso {' '.join(WATCHED_DIRECTORIES)} 2>&1; getent passwd"
+        vault = new_site.vault.sys
+        return [new_site.run("sh", "-c", listing), vault.list_policies()["data"], vault.list_auth_methods()["data"]]
+
+    before = state()
+    return DryRun(new_site.converge("--check", "--diff", **packages), before, state())
+
+
+@pytest.fixture(scope="module")
+def installation(new_site: Site, packages: dict[str, str], dry_run: DryRun) -> Installation:
+    """Install the agent after the dry run, which needs a new host."""
+    # The role has to add hvac. In the Molecule scenario, the role creates the whole virtual environment.
+    new_site.run("tar", "-C", "/", "-xf", "/srv/venv.tar", "--exclude=hvac", "--exclude=hvac-*")
+    finished = new_site.converge(**packages)
+    assert finished.rc == 0, finished.output
+    snapshots, metrics = new_site.snapshots(), new_site.run("cat", METRICS)
+    reruns = [new_site.converge(**packages), new_site.converge("--check", "--diff")]
+    return Installation(snapshots, metrics, reruns, new_site.snapshots())
+
+
 @pytest.fixture
-def packages() -> dict[str, str]:
-    """The variable that installs the agent's packages. Later runs omit it, because copying the wheels is slow."""
-    return {"vault_snapshot_wheels": str(wheels())}
+def site(new_site: Site, installation: Installation) -> Site:
+    """Return the site with a working agent. Another test may have changed its options."""
+    return new_site
 
 
-def test_check_mode_changes_nothing_on_a_new_host(site: Site, packages: dict[str, str]) -> None:
-    before = site.run("sh", "-c", f"ls -lA --time-style=full-iso {' '.join(WATCHED_DIRECTORIES)} 2>&1; getent passwd")
-    finished = site.converge("--check", "--diff", **packages)
-    assert finished.rc == 0, finished.output
-    assert "custodes/agent/cli.py" in finished.output, "the diff has the files of the agent"
-    assert before == site.run(
-        "sh", "-c", f"ls -lA --time-style=full-iso {' '.join(WATCHED_DIRECTORIES)} 2>&1; getent passwd"
-    )
-    assert "vault-snapshot" not in site.vault.sys.list_policies()["data"]["policies"]
-    assert "approle/" not in site.vault.sys.list_auth_methods()
+def test_check_mode_changes_nothing_on_a_new_host(dry_run: DryRun) -> None:
+    assert dry_run.finished.rc == 0, dry_run.finished.output
+    assert "custodes/agent/cli.py" in dry_run.finished.output, "the diff has the files of the agent"
+    assert dry_run.after == dry_run.before
 
 
-def test_first_run_takes_a_verified_snapshot_and_the_second_changes_nothing(
-    site: Site, packages: dict[str, str], tmp_path: Path
-) -> None:
-    finished = site.converge(**packages)
-    assert finished.rc == 0, finished.output
-    (name,) = site.snapshots()
+def test_first_run_takes_a_verified_snapshot(site: Site, installation: Installation, tmp_path: Path) -> None:
+    (name,) = installation.snapshots
     copy = tmp_path / name
     copy.write_bytes(base64.b64decode(site.run("base64", f"{SNAPSHOTS}/{name}")))
     assert verify_file(copy).index > 0
-    assert 'vault_snapshot_last_run_result{result="success"} 1' in site.run("cat", METRICS)
+    assert 'vault_snapshot_last_run_result{result="success"} 1' in installation.metrics
     assert site.run("stat", "-c", "%a %U", METRICS).split() == ["644", "custodes-snapshot"]
-    for rerun in (site.converge(**packages), site.converge("--check", "--diff")):
+
+
+def test_second_run_changes_nothing(installation: Installation) -> None:
+    for rerun in installation.reruns:
         assert rerun.rc == 0, rerun.output
         assert "changed=0" in rerun.output, rerun.output
-    assert site.snapshots() == [name]
+    assert installation.snapshots_after_reruns == installation.snapshots
 
 
 def test_only_root_can_read_the_secret_and_the_service_is_sandboxed(site: Site) -> None:
@@ -195,34 +247,11 @@ def test_only_root_can_read_the_secret_and_the_service_is_sandboxed(site: Site) 
     assert "OK" in exposure.splitlines()[-1], exposure
 
 
-def test_secret_id_is_bound_and_replaced_only_after_a_login(site: Site) -> None:
-    secret_file, role = "/etc/custodes/credentials/vault-secret-id", "auth/approle/role/vault-snapshot"
-    old = site.run("cat", secret_file).strip()
-
-    def look_up(secret: str) -> Any:
-        return site.vault.write_data(f"{role}/secret-id/lookup", data={"secret_id": secret})
-
-    assert look_up(old)["data"]["cidr_list"] == [f"{site.hosts.host('vault-1').address}/32"]
-    refused = site.converge(vault_snapshot_bound_cidrs=["192.0.2.1"])
-    assert refused.rc != 0
-    assert "Cannot log in to Vault from this host" in refused.flat_output
-    assert site.run("cat", secret_file).strip() == old
-    assert look_up(old)["data"]
-    finished = site.converge(vault_snapshot_only_on_leader=False)
-    assert finished.rc == 0, finished.output
-    assert "works from any address, because" in finished.flat_output
-    assert "never expires, because" in finished.flat_output
-    new = site.run("cat", secret_file).strip()
-    assert not [secret for secret in (old, new) if secret in refused.output + finished.output]
-    assert look_up(new)["data"]
-    assert look_up(old).status_code == 204
-
-
 def test_login_of_the_backup_can_only_take_snapshots(site: Site) -> None:
-    config = json.loads(site.run("cat", "/etc/custodes/snapshot.json"))["vault"]
-    secret = site.run("cat", "/etc/custodes/credentials/vault-secret-id").strip()
+    # The secret ID of the host works only from the host, so the test creates another one for the same AppRole.
+    secret = site.vault.auth.approle.generate_secret_id("vault-snapshot")["data"]["secret_id"]
     client = hvac.Client(url=site.vault.url, verify=site.vault.session.verify)
-    client.auth.approle.login(config["role_id"], secret)
+    client.auth.approle.login(site.config()["vault"]["role_id"], secret)
     with pytest.raises(hvac.exceptions.Forbidden):
         client.sys.list_policies()
     with pytest.raises(hvac.exceptions.Forbidden):
@@ -236,24 +265,70 @@ def test_manual_run_as_root_writes_as_the_service_user(site: Site) -> None:
     report = json.loads(site.run("custodes", "snapshot", "--once", "--json"))
     assert report["result"] == "success"
     (name,) = set(site.snapshots()) - before
-    owners = site.run("find", SNAPSHOTS, "/var/lib/custodes/vault-snapshot", METRICS, "-printf", "%u\\n").split()
+    written = (SNAPSHOTS, "/var/lib/custodes/vault-snapshot", site.config()["metrics_file"])
+    owners = site.run("find", *written, "-printf", "%u\\n").split()
     assert set(owners) == {"custodes-snapshot"}
     assert site.run("custodes", "snapshot", "--once").startswith("Snapshot prod-"), name
 
 
+def test_secret_id_is_bound_and_replaced_only_after_a_login_and_the_timer_uses_it(site: Site) -> None:
+    secret_file, role = "/etc/custodes/credentials/vault-secret-id", "auth/approle/role/vault-snapshot"
+    old = site.run("cat", secret_file).strip()
+
+    def look_up(secret: str) -> Any:
+        return site.vault.write_data(f"{role}/secret-id/lookup", data={"secret_id": secret})
+
+    assert look_up(old)["data"]["cidr_list"] == [f"{site.hosts.host('vault-1').address}/32"]
+    refused = site.reconfigure(vault_snapshot_bound_cidrs=["192.0.2.1"])
+    assert refused.rc != 0
+    assert "Cannot log in to Vault from this host" in refused.flat_output
+    assert site.run("cat", secret_file).strip() == old
+    assert look_up(old)["data"]
+
+    assert site.show("custodes-snapshot.timer", "UnitFileState") == "enabled"
+    before = site.snapshots()
+    # The role does not change an existing directory of node_exporter.
+    site.run("install", "-d", "-g", "adm", "-m", "0775", "/var/lib/node-metrics")
+    finished = site.reconfigure(
+        vault_snapshot_only_on_leader=False,
+        vault_snapshot_on_calendar="*-*-* *:*:00/5",
+        vault_snapshot_randomized_delay="1s",
+        vault_snapshot_verify=False,
+        vault_snapshot_metrics_directory="/var/lib/node-metrics",
+    )
+    assert finished.rc == 0, finished.output
+    wait_for("the timer has taken a snapshot", lambda: len(site.snapshots()) > len(before), 60)
+    # Stop the timer, because it starts the next run immediately if a run takes more than five seconds.
+    site.run("systemctl", "stop", "custodes-snapshot.timer")
+    wait_for("the service has ended", lambda: site.show(SERVICE, "ActiveState") == "inactive")
+    assert site.show(SERVICE, "Result") == "success"
+    assert "vault_snapshot_last_success" in site.run("cat", "/var/lib/node-metrics/vault_snapshot.prom")
+    assert site.run("stat", "-c", "%a %G", "/var/lib/node-metrics").split() == ["775", "adm"]
+
+    assert "works from any address, because" in finished.flat_output
+    assert "never expires, because" in finished.flat_output
+    new = site.run("cat", secret_file).strip()
+    assert not [secret for secret in (old, new) if secret in refused.output + finished.output]
+    assert look_up(new)["data"]
+    assert look_up(old).status_code == 204
+
+
 def test_reports_a_failed_run_and_succeeds_after_the_repair(site: Site) -> None:
+    config = site.config()
     site.run("systemctl", "stop", "vault")
     with pytest.raises(LabError):
         site.run("systemctl", "start", SERVICE)
-    assert 'vault_snapshot_last_run_result{result="failed"} 1' in site.run("cat", METRICS)
-    failed = site.converge(vault_snapshot_admin={}, vault_snapshot_vault=site.config()["vault"])
+    assert 'vault_snapshot_last_run_result{result="failed"} 1' in site.run("cat", config["metrics_file"])
+    failed = site.converge(vault_snapshot_admin={}, vault_snapshot_vault=config["vault"])
     assert failed.rc != 0
     assert "refused" in failed.flat_output
     site.run("systemctl", "start", "vault")
     wait_for("Vault answers", lambda: is_responding(site.vault))
     site.unseal()
-    repaired = site.converge()
+    before = site.snapshots()
+    repaired = site.reconfigure()
     assert repaired.rc == 0, repaired.output
+    assert len(site.snapshots()) > len(before)
     assert 'vault_snapshot_last_run_result{result="success"} 1' in site.run("cat", METRICS)
 
 
@@ -281,28 +356,6 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     (container,) = pod["containers"]
     assert {mount["name"] for mount in container["volumeMounts"]} == {volume["name"] for volume in pod["volumes"]}
     assert len(json.dumps(config)) < 2**18, "larger than the annotation that kubectl apply creates"
-
-
-def test_timer_takes_the_next_snapshot(site: Site) -> None:
-    assert site.show("custodes-snapshot.timer", "UnitFileState") == "enabled"
-    before = site.snapshots()
-    # The role does not change an existing directory of node_exporter.
-    site.run("install", "-d", "-g", "adm", "-m", "0775", "/var/lib/node-metrics")
-    finished = site.converge(
-        vault_snapshot_on_calendar="*-*-* *:*:00/5",
-        vault_snapshot_verify=False,
-        vault_snapshot_metrics_directory="/var/lib/node-metrics",
-    )
-    assert finished.rc == 0, finished.output
-    wait_for("the timer has taken a snapshot", lambda: len(site.snapshots()) > len(before), 60)
-    # Stop the timer, because it starts the next run immediately if a run takes more than five seconds.
-    site.run("systemctl", "stop", "custodes-snapshot.timer")
-    wait_for("the service has ended", lambda: site.show(SERVICE, "ActiveState") == "inactive")
-    assert site.show(SERVICE, "Result") == "success"
-    assert "vault_snapshot_last_success" in site.run("cat", "/var/lib/node-metrics/vault_snapshot.prom")
-    assert site.run("stat", "-c", "%a %G", "/var/lib/node-metrics").split() == ["775", "adm"]
-    finished = site.converge()
-    assert finished.rc == 0, finished.output
 
 
 def members(agent: bytes) -> dict[str, bytes]:

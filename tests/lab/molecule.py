@@ -38,6 +38,8 @@ _ROOT = Path(__file__).resolve().parents[2]
 _BUILD = _ROOT / "build"
 _PROGRAM = "/srv/vault"
 """Path of the lab's Vault program on the hosts."""
+_LAUNCHER = "/srv/vault-launcher"
+"""Path of a script that runs that program. Only the first node installs the program itself, which is slow to hash."""
 
 Inventory = dict[str, Any]
 
@@ -63,14 +65,22 @@ def _vault_mounts(directory: Path) -> Mapping[Path, str]:
     """Mount Vault, the agent's virtual environment, and wheels that pip uses instead of a package index."""
     config = directory / "pip.conf"
     config.write_text("[global]\nno-index = true\nfind-links = /srv/wheels\n")
-    return {vault_binary(): _PROGRAM, agent_venv(): "/srv/venv.tar", wheels(): "/srv/wheels", config: "/etc/pip.conf"}
+    launcher = directory / "vault-launcher"
+    # With one thread and fewer garbage collections, Vault uses less CPU time.
+    launcher.write_text(f'#!/bin/sh\nexport GOMAXPROCS=1 GOGC=300\nexec {_PROGRAM} "$@"\n')
+    return {
+        vault_binary(): _PROGRAM,
+        launcher: _LAUNCHER,
+        agent_venv(): "/srv/venv.tar",
+        wheels(): "/srv/wheels",
+        config: "/etc/pip.conf",
+    }
 
 
 def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
     """Return an inventory with the hosts in the group `vault`. Start S3 and KMS."""
     backends = {
         "lab_directory": str(directory),
-        "lab_vault_program": _PROGRAM,
         "lab_ca_file": str(lab.authority.ca_file),
         "lab_aws": lab.moto.environment,
         "lab_kms_key_id": lab.moto.key_id,
@@ -82,6 +92,7 @@ def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
         nodes[host.name] = {
             **hosts.connection(host),
             "vault_api_addr": f"https://{host.address}:8200",
+            "lab_vault_program": _LAUNCHER if nodes else _PROGRAM,
             "lab_cert_file": str(cert_file),
             "lab_key_file": str(key_file),
         }

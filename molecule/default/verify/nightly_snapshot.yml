@@ -1,7 +1,21 @@
 ---
+# The third node is still down, so the first two nodes are the leader and a standby.
+- name: Wait for a leader
+  hosts: localhost
+  gather_facts: false
+  any_errors_fatal: true
+  vars:
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  tasks:
+    - name: Wait until the first two nodes serve requests
+      custodes.security_dr.vault_cluster_info:
+        nodes: "{{ groups['vault'][:2] | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
+        ca_cert: "{{ lab_ca_file }}"
+        wait_for: serving
+
 # A new virtual environment takes several seconds of CPU time, so the role creates one only on the first node.
-- name: Prepare the virtual environment on the other nodes
-  hosts: vault[1:]
+- name: Prepare the virtual environment on the second node
+  hosts: vault[1]
   gather_facts: false
   any_errors_fatal: true
   become: true
@@ -13,12 +27,13 @@
 - name: Deploy the nightly snapshots
   ansible.builtin.import_playbook: ../../../playbooks/deploy_vault_snapshots.yml
   vars:
+    vault_snapshot_hosts: vault[0:1]
     vault_snapshot_admin:
       token: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).root_token }}"
       ca_cert: "{{ lab_ca_file }}"
 
 - name: Wait for the first snapshot
-  hosts: vault
+  hosts: vault[0:1]
   gather_facts: false
   any_errors_fatal: true
   become: true

@@ -49,13 +49,3 @@
         that:
           - restarted_without_quorum is not defined
           - after.stdout == before.stdout
-
-- name: Start the stopped node
-  hosts: vault[2]
-  gather_facts: false
-  any_errors_fatal: true
-  become: true
-  tasks:
-    - name: Start Vault on the third node
-      ansible.builtin.raw: systemctl start vault
-      changed_when: true
