@@ -79,11 +79,16 @@ fi
 
 say "creating .venv with $("$python" -V) ($python)"
 rm -rf "$venv"
-"$python" -m venv "$venv"
+# ensurepip takes several seconds. Instead, pip runs from Python's own wheel until the lock file has installed it.
+"$python" -m venv --without-pip "$venv"
+pip_wheel="$("$python" -c '
+import ensurepip, glob, sysconfig
+directories = filter(None, (sysconfig.get_config_var("WHEEL_PKG_DIR"), f"{ensurepip.__path__[0]}/_bundled"))
+print(next(wheel for directory in directories for wheel in glob.glob(f"{directory}/pip-*.whl")))')"
 # --no-compile: Python compiles modules at their first import, so unused ones are not compiled.
 # --only-binary: hashes do not cover the requirements of a build.
 locked=(--require-hashes --only-binary=:all:)
-pip=("$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile "${locked[@]}")
+pip=("$venv/bin/python" "$pip_wheel/pip" install --quiet --disable-pip-version-check --no-compile "${locked[@]}")
 
 # pip installs uv from the lock file, and uv installs the packages. If that fails, for example because uv cannot reach the package
 # index, pip installs the same lock file. --no-config: uv must not use configuration files in parent directories.

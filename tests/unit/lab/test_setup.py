@@ -24,6 +24,7 @@ case "$*" in
         for name in python uv ansible; do cp "$0" "$venv/bin/$name"; done ;;
     -V*) echo Python 3.13.0 ;;
     "-c "*hashlib*) sha256sum ;;
+    "-c "*WHEEL_PKG_DIR*) echo pip.whl ;;
     "-c "*purelib*) echo "$venv/lib" ;;
     "-c "*) echo "$0" ;;
     *) echo "${0##*/} $* LC_ALL=$LC_ALL" >>@ROOT@/log ;;
