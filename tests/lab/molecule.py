@@ -86,7 +86,7 @@ def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
         "lab_kms_key_id": lab.moto.key_id,
         "lab_bucket": lab.moto.create_bucket("vault-snapshots", versioned=True),
     }
-    nodes = {}
+    nodes: dict[str, Any] = {}
     for host in hosts.hosts:
         cert_file, key_file = lab.authority.issue(host.name, [host.name, host.address, "localhost", "127.0.0.1"])
         nodes[host.name] = {
