@@ -19,7 +19,7 @@ from integration.run_ansible import Ansible, Result, task
 from lab import Lab
 from lab.pki import Authority, write_private
 from lab.processes import wait_for
-from lab.seed import Seed
+from lab.seed import Seed, enable_userpass
 from lab.vault import VaultCluster
 
 WRONG_TOKEN = "hvs.CAESIJnot-a-token-of-this-cluster"
@@ -32,7 +32,8 @@ def signing_key() -> ec.EllipticCurvePrivateKey:
 
 @pytest.fixture(scope="module")
 def logins(lab: Lab, cluster: VaultCluster, seeded: Seed, signing_key: ec.EllipticCurvePrivateKey) -> None:
-    """Enable logins with JSON Web Tokens and client certificates on the shared cluster."""
+    """Enable logins with a password, JSON Web Tokens and client certificates on the shared cluster."""
+    enable_userpass(cluster, seeded)
     client = cluster.client()
     public = signing_key.public_key().public_bytes(
         serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo

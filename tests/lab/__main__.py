@@ -12,7 +12,7 @@ from types import FrameType
 
 from .lab import Lab
 from .processes import LabError
-from .seed import Seed, seed
+from .seed import Seed, enable_userpass, seed
 from .vault import VaultCluster
 
 _USAGE = "usage: python -m lab up\n"
@@ -51,6 +51,7 @@ def _up() -> None:
         cluster = lab.cluster()
         cluster.initialize()
         seeded = seed(cluster, lab)
+        enable_userpass(cluster, seeded)
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, handle_signal)
         print(_describe(lab, cluster, seeded), flush=True)

@@ -39,7 +39,7 @@ _BUILD = _ROOT / "build"
 _PROGRAM = "/srv/vault"
 """Path of the lab's Vault program on the hosts."""
 _LAUNCHER = "/srv/vault-launcher"
-"""Path of a script that runs that program. Only the first node installs the program itself, which is slow to hash."""
+"""Path of a script that runs that program. Only the last node installs the program itself, which is slow to hash."""
 
 Inventory = dict[str, Any]
 
@@ -86,13 +86,13 @@ def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
         "lab_kms_key_id": lab.moto.key_id,
         "lab_bucket": lab.moto.create_bucket("vault-snapshots", versioned=True),
     }
-    nodes: dict[str, Any] = {}
+    nodes = {}
     for host in hosts.hosts:
         cert_file, key_file = lab.authority.issue(host.name, [host.name, host.address, "localhost", "127.0.0.1"])
         nodes[host.name] = {
             **hosts.connection(host),
             "vault_api_addr": f"https://{host.address}:8200",
-            "lab_vault_program": _LAUNCHER if nodes else _PROGRAM,
+            "lab_vault_program": _PROGRAM if host == hosts.hosts[-1] else _LAUNCHER,
             "lab_cert_file": str(cert_file),
             "lab_key_file": str(key_file),
         }

@@ -84,15 +84,19 @@ def seed(cluster: VaultCluster, lab: Lab | None = None) -> Seed:
         enable_database(client, lab.postgres)
         dynamic = ("database/creds/readonly",)
     client.sys.enable_auth_method("approle")
-    seeded = Seed(
+    return Seed(
         recovery=create_approle(client, "recovery", "recovery-verify", _RECOVERY_POLICY),
         snapshot=create_approle(client, "snapshot", "snapshot", _SNAPSHOT_POLICY),
         value=seeded_value,
         dynamic_canaries=dynamic,
     )
+
+
+def enable_userpass(cluster: VaultCluster, seeded: Seed) -> None:
+    """Create the user of the seed. `seed` does not, because the server then hashes a password at each unseal."""
+    client = cluster.client()
     client.sys.enable_auth_method("userpass")
     client.auth.userpass.create_or_update_user(seeded.user, seeded.password, policies="recovery-verify")
-    return seeded
 
 
 def has_database(cluster: VaultCluster) -> bool:

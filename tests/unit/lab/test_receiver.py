@@ -59,6 +59,7 @@ def test_matches_part_of_an_object(receiver: Receiver) -> None:
         "alertname",
     ],
 )
+@pytest.mark.slow
 def test_reports_content_that_did_not_arrive(receiver: Receiver, pattern: Any) -> None:
     send(receiver, make_alert("PrometheusDown"))
     assert wait(receiver, pattern, DOWN)["missing"] == [pattern]

@@ -163,6 +163,7 @@ class TestSecret:
         assert run(wait_timeout=5)["readable"] is True
         assert clock.slept == [0.25] * 2
 
+    @pytest.mark.slow
     def test_fails_after_the_timeout(self, run: Runner, vault: FakeVault, clock: Clock) -> None:
         vault.clear("GET", "kv/a").on("GET", "kv/a", raises=refused())
         assert run.fails(wait_timeout=60)["error_type"] == "VaultUnreachableError"
@@ -177,6 +178,7 @@ class TestSecret:
         assert run.fails(wait_timeout=60)["error_type"] == "VaultAuthError"
         assert sum(clock.slept) == run.module.UNREADABLE_RETRY_SECONDS + 3
 
+    @pytest.mark.slow
     def test_does_not_wait_long_for_a_node_that_cannot_decrypt(
         self, run: Runner, vault: FakeVault, clock: Clock
     ) -> None:

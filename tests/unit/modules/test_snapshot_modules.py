@@ -216,6 +216,7 @@ class TestRestore:
             (429, {"cluster_id": "old"}, "failed to load the restored keys", True),
         ],
     )
+    @pytest.mark.slow
     def test_reports_the_state_of_the_nodes_after_the_restore(
         self,
         run: Runner,

@@ -62,6 +62,7 @@ def test_stopped_backup_reports_a_failure(service: Receiver, tmp_path: Path, mon
 
 
 @pytest.mark.parametrize("status", [HANG, CLOSE, 302, 404, 500])
+@pytest.mark.slow
 def test_unavailable_service_is_only_a_warning(
     service: Receiver, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, status: int | str
 ) -> None:

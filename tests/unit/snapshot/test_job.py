@@ -247,6 +247,7 @@ class TestFailedDestination:
         assert "Cannot take a snapshot: all destinations have failed" in (report.problem or "")
         assert world.vault.sent("GET", API) == []
 
+    @pytest.mark.slow
     def test_slow_destination_does_not_affect_the_others(self, world: World) -> None:
         gate = threading.Event()
         store = world.store("a")
@@ -594,6 +595,7 @@ def test_unexpected_audit_response_does_not_fail_the_backup(world: World, device
 @pytest.mark.parametrize(
     "rule", [{"min_count": 3}, {"min_count": 1, "daily": 3}, {"min_count": 1, "monthly": 3}], ids=str
 )
+@pytest.mark.slow
 def test_forged_manifests_do_not_displace_the_snapshots_of_this_host(world: World, rule: dict[str, int]) -> None:
     destinations = [{"type": "filesystem", "path": "a", "retention": {"max_age_days": 0, **rule}}]
     store, names = world.store("a"), []
