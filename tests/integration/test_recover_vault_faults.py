@@ -43,7 +43,6 @@ RECORD_RESTORE = "Record the start of the restore"
 RESTORE = "Wait for the Raft peers and restore the snapshot on the leader"
 UNSEAL = "Unseal every node with the key shares of the source cluster"
 READ = "Read every canary on every node"
-RESTART_FOR_JOIN = "Restart every node: a node that was left out joins later"
 
 
 @pytest.fixture(scope="module")
@@ -274,12 +273,8 @@ def test_node_that_missed_the_key_change_is_reported_and_restarted(lost: Origin,
 
 @pytest.mark.both_products
 def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path: Path) -> None:
-    """OpenBao runs with standby reads (its default), so each node serves root token requests with its own mounts."""
     cluster = lost.cluster
     first, second, dead = cluster.nodes
-    cluster.configure(disable_standby_reads=None)
-    # An address with a trailing slash refers to the same node.
-    lost.inventory.write_text(re.sub(r'("vault_api_addr": "[^"]+)"', r'\1/"', lost.inventory.read_text()))
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
     run_until_the_restore(lost, playbook).kill_all()
     dead.kill()
@@ -287,11 +282,8 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path
 
     refused = playbook.run("--check")
     assert refused.rc == 2, refused.output
-    partial_run = playbook.run(vault_recovery_nodes=[f"{first.address}/", second.address])
+    partial_run = playbook.run(vault_recovery_nodes=[first.address, second.address])
     assert partial_run.rc == 0, partial_run.output
-    # A separate race can also make a node miss the key change. The record then gives that as the reason.
-    steps = [step["name"] for step in partial_run.record["steps"]]
-    assert {RESTART, RESTART_STANDBYS if cluster.server.product == "OpenBao" else RESTART_FOR_JOIN} & set(steps), steps
     for node in (first, second):
         assert serves_origin_data(lost, node), node.name
     # Simulate the node joining days later, on a new host with an empty data directory.
@@ -299,6 +291,24 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path
     dead.start()
     wait_for("the node that was left out joins and serves", lambda: dead.health() in (200, 429, 473), 60)
     wait_for("the node serves the restored secret", lambda: serves_origin_data(lost, dead), 30)
+
+
+@pytest.mark.openbao
+def test_openbao_standbys_use_the_restored_mounts(lost: Origin, tmp_path: Path) -> None:
+    """If standby reads are enabled (the default), each node serves root token requests without the active node."""
+    cluster = lost.cluster
+    cluster.configure(disable_standby_reads=None)
+    cluster.start()
+    # An address with a trailing slash refers to the same node.
+    lost.inventory.write_text(re.sub(r'("vault_api_addr": "[^"]+)"', r'\1/"', lost.inventory.read_text()))
+    playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
+    playbook.env = FORKED_MODULES
+    finished = playbook.run()
+    assert finished.rc == 0, finished.output
+    # A separate race can also make a node miss the key change. The record then gives that as the reason.
+    steps = [step["name"] for step in finished.record["steps"]]
+    assert {RESTART, RESTART_STANDBYS} & set(steps), steps[-4:]
+    assert [serves_origin_data(lost, node) for node in cluster.nodes] == [True] * 3
 
 
 def test_every_reason_to_refuse_is_reported(lab: Lab, single: Origin, tmp_path: Path) -> None:
