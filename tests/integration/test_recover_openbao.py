@@ -50,7 +50,7 @@ def serves_reads(node: VaultNode, token: str) -> bool:
 
 
 def test_recovery_does_not_succeed_while_a_standby_is_stale(start: Callable[..., Origin], tmp_path: Path) -> None:
-    origin = start("stale-standby", nodes=2)
+    origin = start("stale-standby")
     cluster = origin.cluster
     cluster.configure(disable_standby_reads=None)
     cluster.wipe_and_start()
@@ -159,23 +159,13 @@ def test_recovery_needs_the_audit_stanzas_and_the_key_of_a_sealed_namespace(
     assert client.write("sys/audit-hash/main", input="x")["hash"] == audit_hash
 
 
-def test_wrong_static_key_is_refused_before_the_restore(
-    start: Callable[..., Origin], ansible: Ansible, tmp_path: Path
-) -> None:
+def test_wrong_static_key_is_refused_before_the_restore(start: Callable[..., Origin], tmp_path: Path) -> None:
     origin = start("static-key", nodes=1, seal={"static": {"current_key_id": "k1", "current_key": "11" * 32}})
     cluster = origin.cluster
     cluster.configure(seal={"static": {"current_key_id": "k2", "current_key": "22" * 32}})
     cluster.wipe_and_start()
-    snapshot = ansible.one("vault_raft_snapshot_find", path=str(origin.snapshot))
-    node_check = ansible.one("vault_recovery_node_check", snapshot=snapshot, port=cluster.nodes[0].port)
-    risks = ansible.one(
-        "vault_recovery_risk_info",
-        snapshot=snapshot,
-        nodes=cluster.addresses,
-        ca_cert=str(cluster.ca_file),
-        node_checks=[{**node_check, "item": "vault-1"}],
-    )
-    assert "sealed with the key k1, but vault-1 has the key k2" in risks["problem"]
+    plan = recovery(origin, tmp_path, login=origin.seed.recovery).run("--check")
+    assert "sealed with the key k1, but vault-1 has the key k2" in plan.flat_output
     cluster.configure(seal={"static": {"current_key_id": "k1", "current_key": "22" * 32}})
     cluster.wipe_and_start()
     failed = recovery(origin, tmp_path, login=origin.seed.recovery).run()

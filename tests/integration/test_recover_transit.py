@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible
 from lab import Lab
 from lab.playbook import FORKED_MODULES, make_origin
@@ -46,9 +45,9 @@ def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible,
         )
         playbook.env = FORKED_MODULES
         assert "Recover or unseal the transit cluster first" in playbook.run().flat_output
-        # The preflight gives this advice if the operator turns the check of the transit cluster off.
-        refusal = preflight_refusal(ansible, origin.cluster, origin.snapshot)
-        assert "If that cluster is lost too, recover it first" in refusal
+        assert (
+            "If that cluster is lost too, recover it first" in playbook.run(vault_recovery_transit_url="").flat_output
+        )
 
         transit.unseal_all()
         transit.wait_active()
