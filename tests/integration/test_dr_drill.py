@@ -25,6 +25,7 @@ from lab import Lab
 from lab.drill import BUCKET, DrillLab, dr_host
 from lab.playbook import FEWER_FORKS, FORKED_MODULES, ROOT, Finished, Playbook
 from lab.processes import wait_for
+from lab.vault import VaultCluster
 
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
 AFTER_INJECTION_TASK = "Fail if the fault was not injected"
@@ -166,7 +167,7 @@ def test_drill_continues_after_failed_parts_and_waits_for_their_alerts(
     site: DrillLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The logs part misses its objective, and the host of the certificates part is unreachable."""
-    site.prepare("logs")
+    site.prepare("logs", "certificates")
     unreachable = {"ansible_connection": "ssh", "ansible_host": "127.0.0.1", "ansible_port": 1}
     monkeypatch.setitem(site.hosts, "unreachable", unreachable)
     wrong_backend = {**site.variables["dr_drill_logs_secondary"], "query": '{job="another"}'}
@@ -226,28 +227,39 @@ def test_missing_isolation_fault_without_effect_and_lost_alert_fail_their_parts(
     assert "DR_DRILL_TEST did not arrive at the webhook receiver within 2 s" in join_findings(record)
 
 
-def test_restore_is_refused_if_the_dr_cluster_is_not_empty(
-    site: DrillLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+@pytest.fixture
+def single(site: DrillLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[VaultCluster]:
+    """Provide an empty DR cluster of one node, as the host `single`."""
     site.prepare()
-    cluster = site.lab.cluster("occupied", nodes=1)
-    try:
-        cluster.initialize(shares=1, threshold=1)
-        (node,) = cluster.nodes
-        monkeypatch.setitem(site.hosts, "occupied", dr_host(cluster, node))
-        drill = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_vault_hosts=["occupied"])
-        assert drill.run("--tags", "vault").rc == 2
-        assert "is initialized and holds the data of the cluster" in join_findings(read_newest_record(tmp_path))
-        # The data is also kept if a killed drill's state file names a different cluster ID.
-        mark = {"hosts": "occupied", "cluster_id": "of production", "recovery": "recovery-killed"}
-        (tmp_path / "dr-cluster.restored").write_text(json.dumps(mark))
-        assert drill.run("--tags", "vault").rc == 2
-        findings = join_findings(read_newest_record(tmp_path))
-        assert f"Data was not deleted from these nodes: {node.address} in cluster " in findings
-        assert "Nothing was stopped or deleted." in findings
-        assert node.health() == 200
-    finally:
-        cluster.stop()
+    cluster = site.lab.cluster(tmp_path.name, nodes=1)
+    monkeypatch.setitem(site.hosts, "single", dr_host(cluster, cluster.nodes[0]))
+    yield cluster
+    cluster.stop()
+
+
+def test_first_drill_deletes_the_restored_data(site: DrillLab, single: VaultCluster, tmp_path: Path) -> None:
+    run = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_vault_hosts=["single"]).run("--tags", "vault")
+    assert run.rc == 0, run.output
+    assert single.nodes[0].health() == 501
+    assert not (tmp_path / "dr-cluster.restored").exists()
+
+
+def test_restore_is_refused_if_the_dr_cluster_is_not_empty(
+    site: DrillLab, single: VaultCluster, tmp_path: Path
+) -> None:
+    single.initialize(shares=1, threshold=1)
+    (node,) = single.nodes
+    drill = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_vault_hosts=["single"])
+    assert drill.run("--tags", "vault").rc == 2
+    assert "is initialized and holds the data of the cluster" in join_findings(read_newest_record(tmp_path))
+    # The data is also kept if a killed drill's state file names a different cluster ID.
+    mark = {"hosts": "single", "cluster_id": "of production", "recovery": "recovery-killed"}
+    (tmp_path / "dr-cluster.restored").write_text(json.dumps(mark))
+    assert drill.run("--tags", "vault").rc == 2
+    findings = join_findings(read_newest_record(tmp_path))
+    assert f"Data was not deleted from these nodes: {node.address} in cluster " in findings
+    assert "Nothing was stopped or deleted." in findings
+    assert node.health() == 200
 
 
 def test_real_alert_aborts_the_drill(site: DrillLab, tmp_path: Path) -> None:

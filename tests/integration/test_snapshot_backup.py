@@ -35,7 +35,7 @@ from lab.seed import AppRole, fill, seed
 from lab.vault import VaultCluster
 
 LARGE_SNAPSHOT_MIB = 12
-"""Minimum size of a snapshot that a test interrupts, more than the socket buffers hold."""
+"""Minimum size of a snapshot that a test interrupts, more than a new connection buffers."""
 
 BUCKET = "nightly"
 RETENTION = {"max_age_days": 0, "min_count": 1}

@@ -32,7 +32,7 @@ from lab.seed import fill, seed
 from lab.vault import VaultCluster, VaultNode
 
 LARGE_SNAPSHOT_BYTES = 12 * 2**20
-"""Minimum size in bytes of a snapshot of the large cluster, more than the socket buffers hold."""
+"""Minimum size in bytes of a snapshot of the large cluster, more than a new connection buffers."""
 
 
 @pytest.fixture(scope="module")

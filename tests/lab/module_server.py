@@ -54,9 +54,10 @@ def _serve() -> None:
     clients: dict[int, socket.socket] = {}
 
     def report_exit_codes(*_signal: object) -> None:
-        while clients and (ended := os.waitpid(-1, os.WNOHANG))[0]:
-            with clients.pop(ended[0]) as client, suppress(OSError):
-                client.send(str(os.waitstatus_to_exitcode(ended[1]) % 256).encode())
+        with suppress(ChildProcessError):
+            while (ended := os.waitpid(-1, os.WNOHANG))[0]:
+                with clients.pop(ended[0]) as client, suppress(OSError):
+                    client.send(str(os.waitstatus_to_exitcode(ended[1]) % 256).encode())
 
     signal.signal(signal.SIGCHLD, report_exit_codes)
     while True:

@@ -17,6 +17,7 @@ import os
 import secrets
 import shutil
 import signal
+import stat
 import subprocess
 import sys
 import threading
@@ -86,13 +87,15 @@ def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
         "lab_kms_key_id": lab.moto.key_id,
         "lab_bucket": lab.moto.create_bucket("vault-snapshots", versioned=True),
     }
+    # The launcher runs the mounted program as the service user.
+    is_private = not vault_binary().stat().st_mode & stat.S_IXOTH
     nodes = {}
     for host in hosts.hosts:
         cert_file, key_file = lab.authority.issue(host.name, [host.name, host.address, "localhost", "127.0.0.1"])
         nodes[host.name] = {
             **hosts.connection(host),
             "vault_api_addr": f"https://{host.address}:8200",
-            "lab_vault_program": _PROGRAM if host == hosts.hosts[-1] else _LAUNCHER,
+            "lab_vault_program": _PROGRAM if is_private or host == hosts.hosts[-1] else _LAUNCHER,
             "lab_cert_file": str(cert_file),
             "lab_key_file": str(key_file),
         }

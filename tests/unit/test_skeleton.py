@@ -154,6 +154,11 @@ def test_module_utils_have_no_circular_or_upward_imports() -> None:
         graphlib.TopologicalSorter(graph).prepare()
 
 
+def test_modules_are_routed_to_an_existing_action_plugin() -> None:
+    routes = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))["plugin_routing"]["modules"]
+    assert {route["action_plugin"] for route in routes.values()} == {"custodes.security_dr.vault_cluster_info"}
+
+
 def test_action_group_lists_the_modules_with_connection_options() -> None:
     group = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))["action_groups"]["vault"]
     connection_modules = {path.stem for path in MODULES if any(name == "connection" for name in fragments(path))}
