@@ -24,8 +24,7 @@ from lab.vault import VaultCluster, VaultNode
 @pytest.fixture
 def fresh(lab: Lab, tmp_path: Path) -> Iterator[VaultCluster]:
     """Provide an uninitialized cluster of one node with a Shamir seal."""
-    fresh = VaultCluster(tmp_path / "fresh", lab.authority, nodes=1)
-    fresh.start()
+    fresh = lab.cluster(tmp_path.name, nodes=1, awskms=False)
     yield fresh
     fresh.stop()
 
