@@ -9,6 +9,7 @@ import argparse
 import json
 import shutil
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -53,8 +54,13 @@ def start(lab: Lab, progress: Progress) -> tuple[VaultCluster, Seed]:
     """Start the cluster, and fill it with realistic data."""
     with progress.task("Start S3 and a KMS (moto)"):
         lab.moto.start()
-    with progress.task("Start and initialize three nodes: TLS, Raft, auto-unseal by the KMS"):
+    with (
+        progress.task("Start and initialize three nodes: TLS, Raft, auto-unseal by the KMS"),
+        ThreadPoolExecutor() as pool,
+    ):
         cluster = lab.cluster("prod")
+        # PostgreSQL starts while the nodes elect a leader. If that fails, `seed` tries again and reports the error.
+        pool.submit(lambda: lab.postgres)
         cluster.initialize(wait_voters=False)
         # By default, a new node must be healthy for 10 s before it votes. The snapshot includes this setting.
         cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
@@ -166,6 +172,8 @@ def demo(lab: Lab, progress: Progress) -> None:
     for line in summary(record, proofs):
         progress.line(line)
     progress.line(f"\n  The page of this recovery is {PAGE.relative_to(ROOT)}: open it in a browser.")
+    # A graceful stop takes seconds, and the data is deleted anyway.
+    cluster.destroy()
 
 
 def main(arguments: list[str]) -> int:
