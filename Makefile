@@ -23,7 +23,7 @@ test: setup ## unit, lint, sanity, integration and molecule, side by side, with 
 	@$(LAYERS)
 
 unit: setup ## the quick loop: no network, no servers, seconds
-	@$(LAYERS) unit
+	@$(LAYERS) --parallel unit-1 unit-2
 
 unit-all: setup ## also the slow unit tests: Hypothesis, real timeouts, and those that try every kill point, race or byte
 	@$(LAYERS) unit-all

@@ -3,8 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run the test layers: the named ones in sequence, or all of them in parallel lanes with a summary table.
 
-    python tests/layers.py unit            # one layer, with its output unchanged
-    python tests/layers.py                 # all layers, each line prefixed with its layer
+    python tests/layers.py lint                        # one layer, with its output unchanged
+    python tests/layers.py                             # all layers, each line prefixed with its layer
+    python tests/layers.py --parallel unit-1 unit-2    # these layers, in the same way
 
 The table shows the wall time and the CPU time of each layer. A change may add at most 1.5 minutes of CPU time.
 
@@ -32,7 +33,10 @@ BIN = ROOT / ".venv" / "bin"
 PYTHON = str(BIN / "python")
 PYTEST = [PYTHON, "-m", "pytest"]
 # No unit test reads the log, and the plugin that captures it takes time in each of thousands of tests.
-UNIT_TESTS = [*PYTEST, "-p", "no:logging", "tests/unit"]
+UNIT_TESTS = [*PYTEST, "-p", "no:logging"]
+QUICK_UNIT_TESTS = [*UNIT_TESTS, "--quiet", "-m", "not (slow or hypothesis)"]
+FIRST_HALF = [f"tests/unit/{name}" for name in ("detection", "modules", "notify", "recovery", "snapshot")]
+"""Half of the time of `make unit`. Two runs of pytest are faster than xdist, whose workers each collect all tests."""
 
 Command = list[str]
 """A program and its arguments, run at the root of the checkout."""
@@ -92,8 +96,9 @@ def _molecule(layer: str) -> list[Command]:
 
 
 LAYERS: dict[str, Callable[[], list[Command]]] = {
-    "unit": lambda: [[*UNIT_TESTS, "--numprocesses=2", "--dist=worksteal", "-m", "not (slow or hypothesis)"]],
-    "unit-all": lambda: [UNIT_TESTS],
+    "unit-1": lambda: [[*QUICK_UNIT_TESTS, *FIRST_HALF]],
+    "unit-2": lambda: [[*QUICK_UNIT_TESTS, "tests/unit", *(f"--ignore={path}" for path in FIRST_HALF)]],
+    "unit-all": lambda: [[*UNIT_TESTS, "tests/unit"]],
     "lint": _lint,
     "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
     "openbao": lambda: _program("openbao"),
@@ -159,7 +164,10 @@ LANES: list[list[str]] = [
 LOW_PRIORITY = {"lint", "sanity"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
 NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 10 "$@"', "sh"]
-PYTEST_LAYERS = {"unit", "unit-all", "integration", "integration-vault", "drills", "pki", "kubernetes", "logs"}
+PYTEST_LAYERS = {
+    *("unit-1", "unit-2", "unit-all"),
+    *("integration", "integration-vault", "drills", "pki", "kubernetes", "logs"),
+}
 
 
 @dataclass
@@ -327,16 +335,16 @@ def run_named(runner: Runner, layers: list[str]) -> bool:
     return all(runner.run(layer, marked=False).result == "ok" for layer in layers)
 
 
-def run_all(runner: Runner) -> bool:
-    """Run every layer of LANES and print the table. Return True if all passed."""
+def run_lanes(runner: Runner, lanes: list[list[str]]) -> bool:
+    """Run the lanes side by side and print the table. Return True if all layers passed."""
     started = time.monotonic()
-    done_events = {layer: threading.Event() for layers in LANES for layer in layers}
+    done_events = {layer: threading.Event() for layers in lanes for layer in layers}
     outcomes = {layer: Outcome(layer, "not run") for layer in done_events}
 
     def lane(layers: list[str]) -> None:
         try:
             for layer in layers:
-                needs = NEEDS.get(layer, ())
+                needs = [needed for needed in NEEDS.get(layer, ()) if needed in done_events]
                 for needed in needs:
                     done_events[needed].wait()
                 missing = [needed for needed in needs if outcomes[needed].result != "ok"]
@@ -352,10 +360,10 @@ def run_all(runner: Runner) -> bool:
             for layer in layers:
                 done_events[layer].set()
 
-    lanes = [threading.Thread(target=lane, args=(layers,), daemon=True) for layers in LANES]
-    for thread in lanes:
+    threads = [threading.Thread(target=lane, args=(layers,), daemon=True) for layers in lanes]
+    for thread in threads:
         thread.start()
-    for thread in lanes:
+    for thread in threads:
         thread.join()
 
     ordered = [outcomes[layer] for layer in LAYERS if layer in outcomes]
@@ -382,7 +390,8 @@ def run_all(runner: Runner) -> bool:
 
 def main(arguments: list[str]) -> int:
     """Run the layers named in `arguments`, or all layers. Return the exit code."""
-    unknown = [name for name in arguments if name not in LAYERS]
+    names = [name for name in arguments if name != "--parallel"]
+    unknown = [name for name in names if name not in LAYERS]
     if unknown:
         print(f"unknown layer: {', '.join(unknown)}. The layers are: {', '.join(LAYERS)}", file=sys.stderr)
         return 2
@@ -392,7 +401,10 @@ def main(arguments: list[str]) -> int:
         signal.signal(number, signal.default_int_handler)
     runner = Runner()
     try:
-        passed = run_named(runner, arguments) if arguments else run_all(runner)
+        if names and "--parallel" not in arguments:
+            passed = run_named(runner, names)
+        else:
+            passed = run_lanes(runner, [[name] for name in names] or LANES)
     except KeyboardInterrupt:
         print("\nstopping all layers ...", file=sys.stderr, flush=True)
         runner.stop()

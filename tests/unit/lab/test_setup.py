@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -60,6 +61,18 @@ def test_layers_run_with_a_locale_that_every_system_has(
 ) -> None:
     monkeypatch.setenv("LC_ALL", "xx_XX.UTF-8")
     command = [sys.executable, "-c", "import os; print(os.environ['LC_ALL'])"]
-    monkeypatch.setitem(layers.LAYERS, "unit", lambda: [command])
-    assert layers.Runner().run("unit", marked=False).result == "ok"
+    monkeypatch.setitem(layers.LAYERS, "unit-all", lambda: [command])
+    assert layers.Runner().run("unit-all", marked=False).result == "ok"
     assert "\nC.UTF-8\n" in capfd.readouterr().out
+
+
+@pytest.mark.parametrize("failing", ["unit-1", "unit-2"])
+def test_parallel_layers_all_run_and_one_failure_fails_the_run(
+    failing: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("signal.signal", lambda *_arguments: None)
+    for name in ("unit-1", "unit-2"):
+        monkeypatch.setitem(layers.LAYERS, name, lambda name=name: [["false" if name == failing else "true"]])
+    assert layers.main(["--parallel", "unit-1", "unit-2"]) == 1
+    results = dict(re.findall(r"(?m)^(unit-\d) +(\w+)", capsys.readouterr().out))
+    assert results == {"unit-1": "ok", "unit-2": "ok", failing: "failed"}
