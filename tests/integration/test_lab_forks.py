@@ -7,9 +7,14 @@ from __future__ import annotations
 
 import ast
 import re
+from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
 from ansible.executor.module_common import ModuleDepFinder
+from ansible.module_utils._internal._datatag import AnsibleTagHelper
+from ansible.parsing.utils.yaml import from_yaml
+from ansible.template import trust_as_template
 from lab import ansible_caches
 from lab.playbook import FORKED_MODULES, ROOT, Playbook
 
@@ -83,3 +88,25 @@ def test_ansible_finds_the_same_imports_in_the_cache() -> None:
             ModuleDepFinder(name, tree) for tree in (ast.parse(source), ansible_caches.parse_imports(name, source))
         )
         assert (cached.submodules, cached.optional_imports) == (original.submodules, original.optional_imports), file
+
+
+def walk_with_tags(value: object) -> Iterator[object]:
+    """Yield every value with its tags, which say where it is from and whether it may be a template."""
+    yield value, AnsibleTagHelper.tags(value)
+    if isinstance(value, (dict, list)):
+        for item in [*value, *value.values()] if isinstance(value, dict) else value:
+            yield from walk_with_tags(item)
+
+
+def test_cached_yaml_is_the_same_and_contains_no_variables_file(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(ansible_caches, "_DIRECTORY", tmp_path)
+    assert ansible_caches.parse_yaml("token: secret", str(ROOT / "build" / "variables.yml")) == {"token": "secret"}
+    assert not list(tmp_path.iterdir())
+    file = ROOT / "playbooks" / "recover_vault.yml"
+    text = file.read_text()
+    for source in (text, trust_as_template(text), text.replace("Recover", "Changed")) * 2:
+        original, cached = from_yaml(source, str(file)), ansible_caches.parse_yaml(source, str(file))
+        assert list(walk_with_tags(cached)) == list(walk_with_tags(original))
+    assert len(list(tmp_path.iterdir())) == 3

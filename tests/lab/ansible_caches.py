@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Make Ansible reuse what it otherwise computes again for every task: templates, plugin lookups and bytecode.
+"""Make Ansible reuse what it otherwise computes again for every run or task: YAML, templates, plugins and bytecode.
 
 `install` replaces private functions of the ansible-core version in the lock file. tests/integration/test_lab_forks.py
 compares the result with an unmodified Ansible.
@@ -14,6 +14,7 @@ import copy
 import hashlib
 import marshal
 import os
+import pickle
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -23,6 +24,7 @@ from pathlib import Path
 from types import CodeType, FunctionType, SimpleNamespace
 from typing import Any
 
+from ansible._internal._datatag._tags import TrustedAsTemplate
 from ansible._internal._templating._engine import TemplateEngine
 from ansible._internal._templating._jinja_bits import AnsibleEnvironment, _TemplateCompileContext
 from ansible.executor import module_common
@@ -33,6 +35,7 @@ from ansible.plugins.loader import Jinja2Loader, PluginLoader
 from ansible.utils.collection_loader._collection_finder import _AnsibleCollectionPkgLoaderBase
 
 _DIRECTORY = Path(sys.prefix, "zip-bytecode")
+_SOURCE_DIRECTORIES = [Path(__file__).resolve().parents[2] / name for name in ("molecule", "playbooks", "roles")]
 _SYNTAX_OPTIONS = (
     *(f"{kind}_{end}_string" for kind in ("block", "variable", "comment") for end in ("start", "end")),
     *("line_statement_prefix", "line_comment_prefix", "trim_blocks", "lstrip_blocks"),
@@ -40,6 +43,7 @@ _SYNTAX_OPTIONS = (
 )
 _compile_module = _AnsibleCollectionPkgLoaderBase.get_code
 _parse_module = module_common._compile_module_ast
+_parse_yaml = dataloader.from_yaml
 _compile_jinja = AnsibleEnvironment.compile
 _find_plugin = PluginLoader.find_plugin_with_context
 _load_jinja_plugin = Jinja2Loader.get_with_context
@@ -56,6 +60,7 @@ def install() -> None:
     TemplateEngine._compile_expression = _share_between_engines(TemplateEngine._compile_expression)
     PluginLoader.find_plugin_with_context = _find_plugin_once
     Jinja2Loader.get_with_context = _load_jinja_plugin_once
+    dataloader.from_yaml = parse_yaml
     share_strings()
 
 
@@ -152,6 +157,15 @@ def _compile_template(environment: Any, source: Any, *arguments: Any, **options:
     syntax = [getattr(environment, name) for name in _SYNTAX_OPTIONS]
     key = (source, arguments, options, syntax, context and context.escape_backslashes)
     return _cached(key, lambda: _compile_jinja(environment, source, *arguments, **options))
+
+
+def parse_yaml(data: str, file_name: str | None = None, **options: Any) -> Any:
+    """Parse YAML like Ansible. Only the collection's own files are cached, because other files may contain secrets."""
+    if not (file_name and any(map(Path(file_name).resolve().is_relative_to, _SOURCE_DIRECTORIES))):
+        return _parse_yaml(data, file_name, **options)
+    key = (data, file_name, options, TrustedAsTemplate.is_tagged_on(data))
+    pickled = _cached(key, lambda: pickle.dumps(_parse_yaml(data, file_name, **options)))
+    return pickle.loads(pickled)  # noqa: S301 - the owner of the cache can change Ansible too
 
 
 def parse_imports(name: str, source: bytes) -> ast.Module:
