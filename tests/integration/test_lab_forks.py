@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from ansible._internal._datatag._tags import SourceWasEncrypted
 from ansible.executor.module_common import ModuleDepFinder
 from ansible.module_utils._internal._datatag import AnsibleTagHelper
 from ansible.parsing.utils.yaml import from_yaml
@@ -98,13 +99,12 @@ def walk_with_tags(value: object) -> Iterator[object]:
             yield from walk_with_tags(item)
 
 
-def test_cached_yaml_is_the_same_and_contains_no_variables_file(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_cached_yaml_is_the_same_and_contains_no_secrets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ansible_caches, "_DIRECTORY", tmp_path)
     assert ansible_caches.parse_yaml("token: secret", str(ROOT / "build" / "variables.yml")) == {"token": "secret"}
-    assert not list(tmp_path.iterdir())
     file = ROOT / "playbooks" / "recover_vault.yml"
+    assert ansible_caches.parse_yaml(SourceWasEncrypted().tag("token: secret"), str(file)) == {"token": "secret"}
+    assert not list(tmp_path.iterdir())
     text = file.read_text()
     for source in (text, trust_as_template(text), text.replace("Recover", "Changed")) * 2:
         original, cached = from_yaml(source, str(file)), ansible_caches.parse_yaml(source, str(file))

@@ -24,7 +24,7 @@ from pathlib import Path
 from types import CodeType, FunctionType, SimpleNamespace
 from typing import Any
 
-from ansible._internal._datatag._tags import TrustedAsTemplate
+from ansible._internal._datatag._tags import SourceWasEncrypted, TrustedAsTemplate
 from ansible._internal._templating._engine import TemplateEngine
 from ansible._internal._templating._jinja_bits import AnsibleEnvironment, _TemplateCompileContext
 from ansible.executor import module_common
@@ -160,8 +160,9 @@ def _compile_template(environment: Any, source: Any, *arguments: Any, **options:
 
 
 def parse_yaml(data: str, file_name: str | None = None, **options: Any) -> Any:
-    """Parse YAML like Ansible. Only the collection's own files are cached, because other files may contain secrets."""
-    if not (file_name and any(map(Path(file_name).resolve().is_relative_to, _SOURCE_DIRECTORIES))):
+    """Parse YAML like Ansible. Encrypted files and files outside of the collection may contain secrets: no cache."""
+    is_ours = file_name and any(map(Path(file_name).resolve().is_relative_to, _SOURCE_DIRECTORIES))
+    if not is_ours or SourceWasEncrypted.is_tagged_on(data):
         return _parse_yaml(data, file_name, **options)
     key = (data, file_name, options, TrustedAsTemplate.is_tagged_on(data))
     pickled = _cached(key, lambda: pickle.dumps(_parse_yaml(data, file_name, **options)))
