@@ -11,6 +11,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import pwd
 import secrets
 import shutil
 import socket
@@ -32,6 +33,8 @@ from .processes import LabError, wait_for
 
 USER = "ops"
 """User for ssh, who can use sudo without a password."""
+_UID = 59417
+"""ID of that user. The hosts share the user IDs of this machine, so a local account with this ID could become root."""
 
 _PACKAGES = {
     "podman": "podman netavark aardvark-dns fuse-overlayfs iptables",
@@ -150,6 +153,11 @@ class Hosts:
 
     def start(self) -> None:
         """Create the network and the hosts, and wait for systemd and ssh. Raises LabError."""
+        with suppress(KeyError):
+            raise LabError(
+                f"No test host was started: the account {pwd.getpwuid(_UID).pw_name} has the user ID {_UID}, and "
+                f"could become root through the hosts. Set _UID in {__file__} to an ID that no account has."
+            )
         image = host_image()
         sweep()
         self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -290,7 +298,7 @@ def sweep() -> None:
 def host_image() -> str:
     """Return the name of the image for hosts. Create it on first use (1.5 minutes). Raises LabError."""
     _install_programs()
-    recipe = json.dumps([_SUITE, _INCLUDE, USER, _FILES])
+    recipe = json.dumps([_SUITE, _INCLUDE, USER, _UID, _FILES])
     wanted = hashlib.sha256(recipe.encode()).hexdigest()[:16]
     name, archive = f"localhost/custodes-lab-host:{wanted}", cache_directory() / f"host-{wanted}.tar.zst"
     with locked("hosts-image"):
@@ -325,7 +333,8 @@ def _bootstrap(archive: Path) -> None:
         root = Path(name, "root")
         try:
             _run("debootstrap", "--variant=minbase", f"--include={_INCLUDE}", _SUITE, str(root), root=True)
-            _run("chroot", str(root), "useradd", "--create-home", "--shell", "/bin/bash", USER, root=True)
+            account = ("--create-home", "--shell=/bin/bash", f"--uid={_UID}", USER)
+            _run("chroot", str(root), "useradd", *account, root=True)
             for path, content in _FILES.items():
                 _run("mkdir", "-p", str((root / path).parent), root=True)
                 _run("tee", str(root / path), root=True, given=content)

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import layers
 import pytest
+from lab import LabError, hosts
 
 ROOT = Path(__file__).resolve().parents[3]
 # Simulates Python for setup.sh, and logs the commands of pip, uv and ansible.
@@ -76,3 +77,12 @@ def test_parallel_layers_all_run_and_one_failure_fails_the_run(
     assert layers.main(["--parallel", "unit-1", "unit-2"]) == 1
     results = dict(re.findall(r"(?m)^(unit-\d) +(\w+)", capsys.readouterr().out))
     assert results == {"unit-1": "ok", "unit-2": "ok", failing: "failed"}
+
+
+def test_no_host_starts_if_a_local_account_has_the_id_of_its_sudo_user(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(hosts, "_UID", 0)
+    monkeypatch.setattr(hosts, "host_image", pytest.fail)
+    with pytest.raises(LabError, match="the account root has the user ID 0"):
+        hosts.Hosts(tmp_path, ["one"]).start()
