@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
@@ -128,13 +129,14 @@ def check_space(free_bytes: Mapping[str, int], state_size: Optional[int]) -> Che
     if state_size is None:
         return Check(name, skip_reason="the snapshot is not downloaded yet")
     needed_bytes = FREE_SPACE_FACTOR * state_size
+    needed_mib = math.ceil(needed_bytes / 2**20)
     problems = [
-        f"{host} has {size // 2**20} MiB free for Vault's data, but the restore needs {needed_bytes // 2**20} MiB: "
+        f"{host} has {size // 2**20} MiB free for Vault's data, but the restore needs {needed_mib} MiB: "
         "free up disk space."
         for host, size in sorted(free_bytes.items())
         if size < needed_bytes
     ]
-    return Check(name, problems, detail=f"{needed_bytes // 2**20} MiB needed")
+    return Check(name, problems, detail=f"{needed_mib} MiB needed")
 
 
 def login_problems(method: str, options: Mapping[str, bool]) -> list[str]:

@@ -54,7 +54,7 @@ def dead_node(url: str = URL) -> dict[str, Any]:
 SNAPSHOT: dict[str, Any] = {
     "path": "/backups/prod.snap",
     "taken_at": "2026-11-24T02:00:00+00:00",
-    "state_size": 100 * 2**20,
+    "state_size": 100 * 2**20 + 1,
     "manifest": {"vault_version": "1.21.0", "seal_type": "awskms"},
 }
 BASE_INPUTS = PlanInputs([fresh_node(URL), fresh_node(OTHER), fresh_node(THIRD)], SNAPSHOT)
@@ -160,8 +160,8 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         ([fresh_node(), fresh_node(OTHER, seal={"type": "shamir"})], {}, "have different seal types (awskms, shamir)"),
         (
             [fresh_node()],
-            {"free_bytes": {"vault-1": 300 * 2**20 - 1}},
-            "vault-1 has 299 MiB free for Vault's data, but the restore needs 300 MiB",
+            {"free_bytes": {"vault-1": 300 * 2**20}},
+            "vault-1 has 300 MiB free for Vault's data, but the restore needs 301 MiB",
         ),
     ],
 )
