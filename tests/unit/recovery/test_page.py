@@ -128,7 +128,7 @@ def test_successful_recovery() -> None:
         "database/creds/readonly https://vault-1:8200 ✓ issued - yes",
         "prod-20261124T020000Z.snap Store s3://backups/prod Taken at 2026-11-24 02:00:00 UTC Taken by ops on vault-2",
         f"Verified SHA-256 {SHA256}",
-        "Not done Every check was done.",
+        "Skipped checks No check was skipped.",
         "created after 2026-11-24 02:00:00 UTC",
         "every node responds ✓ passed 3 nodes",
         "ansible 2.19.0, server 1.21.0",
@@ -252,7 +252,7 @@ def test_warnings(changed: dict[str, Any], expected: str) -> None:
 def test_lists_checks_that_were_not_done(changed: dict[str, Any], expected: str) -> None:
     text = render_text(**changed)
     assert expected in text
-    assert "Every check was done" not in text
+    assert "No check was skipped" not in text
 
 
 def test_canary_that_is_unreadable_at_one_node() -> None:
