@@ -97,6 +97,7 @@ def recover(lab: Lab, progress: Progress, inventory: Path, seeded: Seed, store: 
         f"recovery.json: vault_recovery_snapshot=latest, vault_recovery_store=s3://{store['bucket']}/{store['prefix']},"
         " a login, canaries"
     )
+    progress.note("Steps that this recovery does not need, such as unsealing, are not shown.")
     try:
         progress.play(Playbook(variables, directory, inventory, RECOVER_VAULT))
     finally:
@@ -205,7 +206,8 @@ def main(arguments: list[str]) -> int:
         return 130
     progress.line(
         "\nAll servers ran on the loopback interface and are stopped. "
-        f"These files remain: the page with its record, .venv,\nand the programs in {cache_directory()}."
+        "These files remain: the page with its record, .venv,\n"
+        f"the package caches of pip and uv, and the programs in {cache_directory()}."
     )
     return 0
 
