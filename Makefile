@@ -22,7 +22,7 @@ drill: setup ## run the quarterly drill on loopback and write its report (the fi
 test: setup ## unit, lint, sanity, integration and molecule, side by side, with a table at the end
 	@$(LAYERS)
 
-unit: setup ## the quick loop: no network, no servers, seconds
+unit: setup ## the quick loop: no real servers, half a minute
 	@$(LAYERS) --parallel unit-1 unit-2
 
 unit-all: setup ## also the slow unit tests: Hypothesis, real timeouts, and those that try every kill point, race or byte

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -35,7 +36,7 @@ PYTEST = [PYTHON, "-m", "pytest"]
 # No unit test reads the log, and the plugin that captures it takes time in each of thousands of tests.
 UNIT_TESTS = [*PYTEST, "-p", "no:logging"]
 QUICK_UNIT_TESTS = [*UNIT_TESTS, "--quiet", "-m", "not (slow or hypothesis)"]
-FIRST_HALF = [f"tests/unit/{name}" for name in ("detection", "modules", "notify", "recovery", "snapshot")]
+FIRST_HALF = ("unit/detection", "unit/modules", "unit/notify", "unit/recovery", "unit/snapshot")
 """Half of the time of `make unit`. Two runs of pytest are faster than xdist, whose workers each collect all tests."""
 
 Command = list[str]
@@ -79,6 +80,10 @@ def _lint() -> list[Command]:
     ]
 
 
+def _first_half() -> list[str]:
+    return [f"tests/{name}" for name in _filter_existing(*FIRST_HALF)]
+
+
 def _program(name: str) -> list[Command]:
     return [[PYTHON, "-m", "lab.binaries", name]]
 
@@ -96,8 +101,8 @@ def _molecule(layer: str) -> list[Command]:
 
 
 LAYERS: dict[str, Callable[[], list[Command]]] = {
-    "unit-1": lambda: [[*QUICK_UNIT_TESTS, *FIRST_HALF]],
-    "unit-2": lambda: [[*QUICK_UNIT_TESTS, "tests/unit", *(f"--ignore={path}" for path in FIRST_HALF)]],
+    "unit-1": lambda: [[*QUICK_UNIT_TESTS, *_first_half()]],
+    "unit-2": lambda: [[*QUICK_UNIT_TESTS, "tests/unit", *(f"--ignore={path}" for path in _first_half())]],
     "unit-all": lambda: [[*UNIT_TESTS, "tests/unit"]],
     "lint": _lint,
     "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
@@ -197,7 +202,7 @@ class Outcome:
 
     def reasons(self) -> list[str]:
         """Return the lines of the last failures. They are printed at the end, as CI may show only the end of a log."""
-        failures = re.compile(r"fatal: \[|^FAILED |^ERROR |^E  |: error: |exit code \d+: ")
+        failures = re.compile(r"fatal: \[|^FAILED |^ERROR[ :]|^E  |: error: |exit code \d+: ")
         failure_lines = [number for number, line in enumerate(self.output) if failures.search(line)]
         line_numbers = sorted(
             {number + offset for number in failure_lines[-MAX_REASONS:] for offset in range(REASON_LINES)}
@@ -230,7 +235,7 @@ class Runner:
             self._write(outcome, "the layer has no commands", marked=marked)
             outcome.result = "failed"
         for command in commands:
-            self._write(outcome, "+ " + " ".join(command).replace(f"{ROOT}/", ""), marked=marked)
+            self._write(outcome, "+ " + shlex.join(command).replace(f"{ROOT}/", ""), marked=marked)
             code = self._execute(command, outcome, marked=marked, polite=marked and layer in LOW_PRIORITY)
             if code != 0:
                 self._write(outcome, f"exit code {code}: {Path(command[0]).name}", marked=marked)
@@ -384,7 +389,7 @@ def run_lanes(runner: Runner, lanes: list[list[str]]) -> bool:
     )
     for outcome in ordered:
         if outcome.result != "ok":
-            print(f"{outcome.layer}: {''.join(outcome.reasons()).strip()}")
+            print(f"{outcome.layer}, its last failures:\n{''.join(outcome.reasons()).strip()}")
     return all(outcome.result == "ok" for outcome in ordered)
 
 
