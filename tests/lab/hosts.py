@@ -153,11 +153,7 @@ class Hosts:
 
     def start(self) -> None:
         """Create the network and the hosts, and wait for systemd and ssh. Raises LabError."""
-        with suppress(KeyError):
-            raise LabError(
-                f"No test host was started: the account {pwd.getpwuid(_UID).pw_name} has the user ID {_UID}, and "
-                f"could become root through the hosts. Set _UID in {__file__} to an ID that no account has."
-            )
+        _check_uid_is_unused()
         image = host_image()
         sweep()
         self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -307,6 +303,18 @@ def host_image() -> str:
                 _bootstrap(archive)
             podman("import", "--quiet", "--change", 'CMD ["/sbin/init"]', str(archive), name)
     return name
+
+
+def _check_uid_is_unused() -> None:
+    """Raise LabError if an account of this machine has the ID of the hosts' sudo user."""
+    try:
+        account = pwd.getpwuid(_UID)
+    except KeyError:
+        return
+    raise LabError(
+        f"Cannot start the test hosts: the account {account.pw_name} has the user ID {_UID}, and could become root "
+        f"through the hosts. Set _UID in {__file__} to an ID that no account has."
+    )
 
 
 def _install_programs() -> None:
