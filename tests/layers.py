@@ -37,7 +37,10 @@ PYTEST = [PYTHON, "-m", "pytest"]
 UNIT_TESTS = [*PYTEST, "-p", "no:logging"]
 QUICK_UNIT_TESTS = [*UNIT_TESTS, "--quiet", "-m", "not (slow or hypothesis)"]
 FIRST_HALF = ("unit/detection", "unit/modules", "unit/notify", "unit/recovery", "unit/snapshot")
-"""Half of the time of `make unit`. Two runs of pytest are faster than xdist, whose workers each collect all tests."""
+"""Directories of the layer `unit-1`, which take about half of the time of `make unit`.
+
+Two runs of pytest are faster than xdist, because each xdist worker collects all tests.
+"""
 
 Command = list[str]
 """A program and its arguments, run at the root of the checkout."""

@@ -160,7 +160,7 @@ def _compile_template(environment: Any, source: Any, *arguments: Any, **options:
 
 
 def parse_yaml(data: str, file_name: str | None = None, **options: Any) -> Any:
-    """Parse YAML like Ansible. Encrypted files and files outside of the collection may contain secrets: no cache."""
+    """Parse YAML like Ansible. Cache only the collection's unencrypted files, as others may contain secrets."""
     is_ours = file_name and any(map(Path(file_name).resolve().is_relative_to, _SOURCE_DIRECTORIES))
     if not is_ours or SourceWasEncrypted.is_tagged_on(data):
         return _parse_yaml(data, file_name, **options)

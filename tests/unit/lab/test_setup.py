@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test that setup.sh and the test layers ignore the settings of the user's machine."""
+"""Test setup.sh, the test layers, and the check of the user's machine before the test hosts start."""
 
 from __future__ import annotations
 
