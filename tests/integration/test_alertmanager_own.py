@@ -206,7 +206,8 @@ def test_each_receiver_gets_its_own_result(site: Site) -> None:
     receivers = [site.hook("half", "alive", "dead"), site.hook("db: 'ä' team", "db"), site.hook("silenced")]
     routes: list[Any] = [{"matchers": ["team=a"], "receiver": item["name"]} for item in receivers]
     routes[1]["routes"] = [{"mute_time_intervals": ["always"]}]
-    routes.append({"match": {"alertname": "Watchdog"}, "receiver": "snitch"})
+    # Alertmanager's default group_wait is 30 s.
+    routes.append({"match": {"alertname": "Watchdog"}, "receiver": "snitch", "group_wait": "0s"})
     site.configure(
         config={
             "route": {"routes": routes},
