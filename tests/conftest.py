@@ -57,6 +57,11 @@ if _import_paths != {ROOT}:
     )
 
 
+# Tests expect the modes that they give to their files, and must not use the developer's AWS profile or Vault login.
+os.umask(0o022)
+for _name in [name for name in os.environ if name.startswith(("AWS_", "BAO_", "VAULT_")) and not name.endswith("_BIN")]:
+    del os.environ[_name]
+
 # Tests have no deadline, and CI generates the same examples in every run.
 settings.register_profile("custodes", deadline=None, derandomize=bool(os.environ.get("CI")))
 settings.load_profile("custodes")

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import boto3
+import botocore.session
 import requests
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
@@ -77,7 +78,9 @@ class S3Server(Server):
         return self._client("s3")
 
     def _client(self, service: str) -> Any:
-        return boto3.session.Session().client(
+        # Ignore AWS_PROFILE, which may name a profile that does not exist.
+        session = botocore.session.Session(session_vars={"profile": (None, None, None, None)})
+        return boto3.session.Session(botocore_session=session).client(
             service,
             endpoint_url=self.endpoint,
             region_name=self.region,

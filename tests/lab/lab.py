@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import shutil
 import tempfile
 from collections.abc import Callable
@@ -107,7 +108,7 @@ class Lab:
                 "vault_api_addr": node.address,
                 "vault_recovery_stop_command": cluster.command(node, "stop"),
                 "vault_recovery_start_command": cluster.command(node, "start"),
-                "vault_recovery_log_command": f"cat {node.log_file}",
+                "vault_recovery_log_command": shlex.join(["cat", str(node.log_file)]),
                 "vault_recovery_service": "",
                 # All nodes run on the same host.
                 "vault_recovery_lock_path": str(node.config_file.with_name("recovery.lock")),

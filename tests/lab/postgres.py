@@ -156,6 +156,8 @@ class Postgres(Server):
 def _create_private_directory(account: pwd.struct_passwd) -> Path:
     """Create a directory that only this account and root can access. Raises LabError."""
     root = Path(tempfile.gettempdir()).resolve()
+    if os.statvfs(root).f_flag & os.ST_NOEXEC:
+        raise LabError(f"Cannot run PostgreSQL from {root}: it is mounted noexec. Set TMPDIR to another directory.")
     for directory in (root, *root.parents):
         if not directory.stat().st_mode & stat.S_IXOTH:
             raise LabError(

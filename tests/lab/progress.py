@@ -156,6 +156,8 @@ def _run(playbook: Playbook, variables: Path, output: BinaryIO | None, steps: _S
         status = subprocess.run(
             command,
             cwd=ROOT,
+            # Ansible refuses to start with a non-blocking stdin.
+            stdin=subprocess.DEVNULL,
             env=environment,
             pass_fds=[write_fd],
             stdout=output,

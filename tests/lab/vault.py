@@ -10,6 +10,7 @@ import hashlib
 import http.client
 import json
 import os
+import shlex
 import shutil
 import ssl
 import threading
@@ -182,8 +183,9 @@ class VaultCluster:
 
     def command(self, node: VaultNode, verb: str) -> str:
         """Return a shell command that replaces ``systemctl stop vault`` (or ``start``) on the host of the node."""
-        request_file = node.directory / f"{verb}-order"
-        return f"touch {request_file}; echo >{self._wake_up_pipe}; while [ -e {request_file} ]; do sleep 0.1; done"
+        request_file = shlex.quote(str(node.directory / f"{verb}-order"))
+        pipe = shlex.quote(str(self._wake_up_pipe))
+        return f"touch {request_file}; echo >{pipe}; while [ -e {request_file} ]; do sleep 0.1; done"
 
     @cached_property
     def _wake_up_pipe(self) -> Path:

@@ -41,10 +41,11 @@ def install() -> None:
     subprocess.run([uv, "venv", "--no-config", "--quiet", "--python", sys.executable, str(VENV)], check=True)
     python = str(VENV / "bin" / "python")
     if subprocess.run(
-        [uv, "pip", "install", "--no-config", "--python", python, *install_options], check=False
+        [uv, "pip", "install", "--no-config", "--link-mode=hardlink", "--python", python, *install_options], check=False
     ).returncode:
         # As in setup.sh: pip may reach a package index that uv cannot reach.
-        subprocess.run([sys.executable, "-m", "pip", "--python", python, "install", *install_options], check=True)
+        pip = [sys.executable, "-m", "pip", "--python", python, "install", "--no-user", f"--prefix={VENV}"]
+        subprocess.run([*pip, *install_options], check=True)
     collect_garbage_rarely(next(VENV.glob("lib/*/site-packages")))
     shutil.copyfile(LOCK, stamp)
 

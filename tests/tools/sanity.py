@@ -85,6 +85,9 @@ def pip_configuration() -> str:
     for line in sorted(listing.stdout.splitlines(), key=lambda text: text.startswith(":env:")):
         name, _equals, value = line.partition("=")
         section, _dot, option = name.rpartition(".")
+        # These settings would install the packages outside of ansible-test's environments.
+        if option in ("prefix", "root", "target", "user"):
+            continue
         options = sections.setdefault("global" if section == ":env:" else section, {})
         options[option] = str(ast.literal_eval(value))
     fallbacks = {

@@ -13,8 +13,8 @@ stamp="$venv/.made-from"
 lock="$root/tests/requirements.lock"
 bytecode="$root/tests/lab/bytecode/sitecustomize.py"
 
-# Install packages into .venv even if pip.conf sets `user`.
-export PIP_USER=0
+# Install packages into .venv even if pip.conf sets `user` or `prefix`. Symbolic links would break when the user cleans uv's cache.
+export PIP_USER=0 PIP_PREFIX="$venv" UV_LINK_MODE=hardlink
 # Ansible does not start with a locale that is not installed.
 export LC_ALL=C.UTF-8
 
@@ -116,9 +116,10 @@ ln -s ../../../.. "$venv/collections/ansible_collections/custodes/security_dr"
 packages="$("$venv/bin/python" -c 'import sysconfig; print(sysconfig.get_path("purelib"))')"
 cp "$bytecode" "$packages/custodes_zip_bytecode.py"
 mkdir -m 0700 "$venv/zip-bytecode"
-printf '%s\n' "$venv/collections" 'import custodes_zip_bytecode' >"$packages/custodes_checkout.pth"
+# The path is relative, because Python reads this file in the encoding of the locale.
+printf '%s\n' ../../../collections 'import custodes_zip_bytecode' >"$packages/custodes_checkout.pth"
 
-# Check that ansible-core runs before .venv is marked as complete.
-version="$(ANSIBLE_HOME="$venv/ansible-home" "$venv/bin/ansible" --version)"
+# Check that ansible-core runs before .venv is marked as complete. It refuses non-blocking input and output.
+version="$(ANSIBLE_HOME="$venv/ansible-home" "$venv/bin/ansible" --version </dev/null 2> >(cat >&2))"
 wanted "$venv/bin/python" >"$stamp"
 say "ready: ${version%%$'\n'*}"

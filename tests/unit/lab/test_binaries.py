@@ -43,7 +43,7 @@ class FakeInstallations:
 @pytest.fixture
 def place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeInstallations:
     installations = FakeInstallations(tmp_path)
-    for name in ("LAB_SERVER", "VAULT_BIN", "BAO_BIN"):
+    for name in ("LAB_SERVER", *(program.variable for program in binaries.PROGRAMS.values())):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("PATH", f"{installations.path}:/usr/bin:/bin")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))

@@ -29,7 +29,7 @@ case "$*" in
     "-c "*WHEEL_PKG_DIR*) echo pip.whl ;;
     "-c "*purelib*) echo "$venv/lib" ;;
     "-c "*) echo "$0" ;;
-    *) echo "${0##*/} $* LC_ALL=$LC_ALL" >>@ROOT@/log ;;
+    *) echo "${0##*/} $* LC_ALL=$LC_ALL $PIP_PREFIX $UV_LINK_MODE" >>@ROOT@/log ;;
 esac
 """
 
@@ -47,6 +47,8 @@ def test_setup_ignores_user_settings_and_builds_nothing(tmp_path: Path) -> None:
         "PATH": os.environ["PATH"],
         "PYTHON_BIN": str(python),
         "LC_ALL": "xx_XX.UTF-8",
+        "PIP_PREFIX": "/elsewhere",
+        "UV_LINK_MODE": "symlink",
         "HOME": str(tmp_path),
     }
     subprocess.run([tmp_path / "tests" / "tools" / "setup.sh"], env=environment, check=True, capture_output=True)
@@ -54,7 +56,9 @@ def test_setup_ignores_user_settings_and_builds_nothing(tmp_path: Path) -> None:
     assert uv.startswith("uv pip install --no-config ")
     for installer in (pip, uv):
         assert "--require-hashes --only-binary=:all:" in installer
-    assert ansible == "ansible --version LC_ALL=C.UTF-8"
+        assert installer.endswith(f" {tmp_path}/.venv hardlink")
+    assert ansible.startswith("ansible --version LC_ALL=C.UTF-8 ")
+    assert str(tmp_path) not in (tmp_path / ".venv" / "lib" / "custodes_checkout.pth").read_text()
 
 
 def test_layers_run_with_a_locale_that_every_system_has(
