@@ -10,6 +10,7 @@ import functools
 import gc
 import importlib
 import os
+import re
 import sys
 import tempfile
 from pathlib import Path
@@ -61,6 +62,9 @@ if _import_paths != {ROOT}:
 os.umask(0o022)
 for _name in [name for name in os.environ if name.startswith(("AWS_", "BAO_", "VAULT_")) and not name.endswith("_BIN")]:
     del os.environ[_name]
+# Tests put temporary paths into shell scripts, and into socket addresses of at most 107 bytes.
+if not re.fullmatch(r"[\w/.-]{1,30}", tempfile.gettempdir(), re.ASCII):
+    os.environ["TMPDIR"] = tempfile.tempdir = "/tmp"
 
 # Tests have no deadline, and CI generates the same examples in every run.
 settings.register_profile("custodes", deadline=None, derandomize=bool(os.environ.get("CI")))

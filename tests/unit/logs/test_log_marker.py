@@ -22,10 +22,8 @@ def test_a_marker_is_valid_and_unique() -> None:
     assert all(backends.MARKER.fullmatch(value) for value in markers)
 
 
-def test_the_line_goes_to_the_journal(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    # The path of a socket has at most 107 bytes.
-    monkeypatch.chdir(tmp_path)
-    path = "journal"
+def test_the_line_goes_to_the_journal(tmp_path: Path) -> None:
+    path = str(tmp_path / "journal")
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as journal:
         journal.bind(path)
         journal.settimeout(5)
