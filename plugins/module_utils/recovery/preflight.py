@@ -205,7 +205,7 @@ def plan(inputs: PlanInputs) -> Plan:
         "key shares can generate a root token",
         [root_problem] if needs_root_token and root_problem else [],
         None if inputs.generate_root or not needs_root_token else "there was no active node to query",
-        "" if needs_root_token else "not needed",
+        "" if needs_root_token else "this recovery generates no root token",
     )
     if problems:
         action = None

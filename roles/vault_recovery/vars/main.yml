@@ -93,7 +93,7 @@ __vault_recovery_restart_reason: >-
   {{ 'a node missed the key change' if __vault_recovery_missed_keys
   else 'a node serves outdated data' if __vault_recovery_has_stale_node and __vault_recovery_plan.standby_reads | default(false)
   else '' if __vault_recovery_restarted
-  else 'standbys answer reads' if __vault_recovery_plan.standby_reads | default(false)
+  else 'standby nodes still serve the old data' if __vault_recovery_plan.standby_reads | default(false)
   else 'a node that was left out joins later' if __vault_recovery_has_late_joiners and __vault_recovery_plan.standby_reads is defined else '' }}
 __vault_recovery_ca: "{{ lookup('ansible.builtin.file', __vault_recovery_ca_cert) if vault_recovery_ca_cert | length > 0 else '' }}"
 # Each response, with the host that sent the query.
