@@ -247,7 +247,10 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible
         started = run.start()
         started.wait_for_task(step)
         started.kill_all()
-    earlier_plan = json.loads((run.directory / "journal.json").read_text())["quorum"]
+    journal = json.loads((run.directory / "journal.json").read_text())
+    # Without this fact, a later run could write peers.json for a cluster that already works.
+    assert journal["survivors_served"] is True
+    earlier_plan = journal["quorum"]
     message = shamir.run_preflight(ansible, shamir.lost[0], earlier_plan=earlier_plan)["msg"]
     assert f"An earlier run started with vault_quorum_lost {', '.join(earlier_plan['lost'])}, but now it is " in message
     result = run.run()

@@ -50,6 +50,7 @@ ROOT = Path(__file__).resolve().parents[2]
         {"unit": "[Service]\nEnvironment=VAULT_TOKEN=sesame\n"},
         {"unit": '[Service]\nEnvironment="HTTPS_PROXY=http://user:sesame@proxy"\n'},
         {"config": 'telemetry {\n  circonus_api_token = "sesame"\n}'},
+        {"script": "login password=${PASSWORD} token=sesame"},
         {"command": ["curl", "-H", "Authorization: Bearer sesame"]},
         {"command": ["curl", "-u", "user:sesame"]},
         {"command": ["tool", "--password", "sesame"]},

@@ -101,6 +101,7 @@ def test_user_namespace_has_its_own_paths(tree: Tree) -> None:
         (f"0::/system.slice/containerd.service/default/{ID}", "container 0123456789ab"),
         ("0::/lxc.payload.web1/system.slice/nginx.service", "lxc web1"),
         ("5:devices:/lxc/web1", "lxc web1"),
+        ("6:rdma:/\n5:devices:/lxc/web1", "lxc web1"),
         ("0::/machine.slice/systemd-nspawn@deb.service/payload", "machine deb"),
         ("0::/machine.slice/machine-deb.scope", "machine deb"),
         (r"0::/machine.slice/machine-qemu\x2d1\x2dvm.scope", ""),

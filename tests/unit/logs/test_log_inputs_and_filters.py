@@ -136,3 +136,10 @@ def test_an_otlp_input_without_client_certificates_causes_a_warning(tmp_path: Pa
     inputs = [SYSLOG, {**mutual, "client_ca_file": "/ca.pem"}, {"type": "opentelemetry"}]
     warnings = configure(tmp_path, inputs=inputs)["warnings"]
     assert [warning[:7] for warning in warnings if "client_ca_file" in warning] == ["Input 2"]
+
+
+def test_an_otlp_input_narrows_only_the_outputs_that_match_every_tag() -> None:
+    outputs: list[Any] = [{"name": "loki", "match": "*"}, {"name": "file", "match": "audit.*"}]
+    narrowed = {"name": "loki", "match_regex": listeners.LOGS_ONLY}
+    assert listeners.route_logs_only(outputs, ["opentelemetry"]) == [narrowed, outputs[1]]
+    assert listeners.route_logs_only(outputs, ["syslog"]) == outputs

@@ -81,6 +81,12 @@ class TestNewNodes:
         assert clock.slept == []
         assert list(tmp_path.iterdir()) == []
 
+    @pytest.mark.parametrize(("seal", "shares"), [("shamir", 1), ("awskms", 0)])
+    def test_only_a_shamir_seal_needs_key_shares(self, vault: FakeVault, run: Any, seal: str, shares: int) -> None:
+        for url in (URL, OTHER):
+            node(vault, url, 501, type=seal)
+        assert run()["key_threshold"] == shares
+
     def test_renames_the_keys_of_a_deleted_cluster(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
         simulate_fresh_nodes(vault)
         for number in (1, 2):

@@ -209,6 +209,16 @@ def test_refuses_if_the_origin_is_running() -> None:
     assert "Not checked: the source cluster is not running (It is sealed.)" in describe_plan(BASE_INPUTS, unknown, NOW)
 
 
+@pytest.mark.parametrize(
+    ("target", "action"),
+    [(serving_node(cluster_id="id-2"), REPLACE), (serving_node(cluster_id="id-1"), None)],
+    ids=["the origin itself", "another cluster"],
+)
+def test_running_origin_is_accepted_only_if_it_is_the_target(target: dict[str, Any], action: str | None) -> None:
+    decision = decide([target], confirm="prod", origin=("failed", "It is alive."), **SNAPSHOT_OF_ID_2)
+    assert (decision.action, decision.problems) == (action, [] if action else ["It is alive."])
+
+
 OPENBAO = {"version": "2.6.2", "product": "OpenBao"}
 
 

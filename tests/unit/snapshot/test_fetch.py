@@ -239,6 +239,14 @@ class TestByTime:
 
 
 class TestClock:
+    @pytest.mark.parametrize("flagged", [None, "its index jumped"])
+    def test_warns_of_a_higher_index_unless_that_snapshot_is_flagged(
+        self, store: MemoryStore, tmp_path: Path, flagged: str | None
+    ) -> None:
+        add(store, NOW - DAY, 900, flagged=flagged)
+        add(store, NOW, 20)
+        assert ("lower Raft index" in str(run_fetch(tmp_path, store).warnings)) is (flagged is None)
+
     def test_ignores_a_future_snapshot_with_a_lower_index(self, store: MemoryStore, tmp_path: Path) -> None:
         add(store, NOW + 400 * DAY, 5)
         name = add(store, NOW - DAY, 9)
