@@ -57,7 +57,7 @@ def test_setup_ignores_user_settings_and_builds_nothing(tmp_path: Path) -> None:
     for installer in (pip, uv):
         assert "--require-hashes --only-binary=:all:" in installer
         assert installer.endswith(f" {tmp_path}/.venv hardlink")
-    assert ansible.startswith("ansible --version LC_ALL=C.UTF-8 ")
+    assert ansible == f"ansible --version LC_ALL=C.UTF-8 {tmp_path}/.venv hardlink"
     assert str(tmp_path) not in (tmp_path / ".venv" / "lib" / "custodes_checkout.pth").read_text()
 
 

@@ -160,7 +160,7 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         ([fresh_node(), fresh_node(OTHER, seal={"type": "shamir"})], {}, "have different seal types (awskms, shamir)"),
         (
             [fresh_node()],
-            {"free_bytes": {"vault-1": 300 * 2**20}},
+            {"free_bytes": {"vault-1": FREE_SPACE_FACTOR * SNAPSHOT["state_size"] - 1}},
             "vault-1 has 300 MiB free for Vault's data, but the restore needs 301 MiB",
         ),
     ],
