@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Optional
 
@@ -24,13 +24,11 @@ DIGEST = hashlib.sha256(CONTENT.encode()).hexdigest()
 
 
 @pytest.fixture
-def tree(tmp_path: Path) -> Iterator[Tree]:
-    umask = os.umask(0o022)
+def tree(tmp_path: Path) -> Tree:
     host = Tree(tmp_path)
     os.chown(host.real_path("/home/ada"), 1000, 1000)
     os.chown(host.directory("/home/bob"), 1001, 1001)
-    yield host
-    os.umask(umask)
+    return host
 
 
 def link(tree: Tree, path: str, target: str) -> None:

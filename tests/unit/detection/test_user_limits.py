@@ -9,7 +9,6 @@ import hashlib
 import os
 import select
 import tracemalloc
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -35,14 +34,12 @@ UNITS = "/home/ada/.config/systemd/user"
 
 
 @pytest.fixture
-def tree(tmp_path: Path) -> Iterator[Tree]:
+def tree(tmp_path: Path) -> Tree:
     if os.geteuid() != 0:
         pytest.skip("only root can change the owner of a file")
-    umask = os.umask(0o022)
     host = Tree(tmp_path)
     os.chown(host.real_path("/home/ada"), 1000, 1000)
-    yield host
-    os.umask(umask)
+    return host
 
 
 def compare(tree: Tree, old: dict[str, inventory.Item]) -> Scan:
