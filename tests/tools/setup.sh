@@ -120,6 +120,7 @@ mkdir -m 0700 "$venv/zip-bytecode"
 printf '%s\n' ../../../collections 'import custodes_zip_bytecode' >"$packages/custodes_checkout.pth"
 
 # Check that ansible-core runs before .venv is marked as complete. It refuses non-blocking input and output.
-version="$(ANSIBLE_HOME="$venv/ansible-home" "$venv/bin/ansible" --version </dev/null 2>&1)" || die "Cannot run ansible-core:" "$version"
+version="$(ANSIBLE_HOME="$venv/ansible-home" "$venv/bin/ansible" --version </dev/null 2>&1)" ||
+    die "Cannot run 'ansible --version' in $venv. Its output:" "$version" "Fix this error, then run make again. It recreates .venv."
 wanted "$venv/bin/python" >"$stamp"
 say "ready: $(grep -m 1 '^ansible' <<<"$version")"
