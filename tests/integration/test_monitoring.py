@@ -138,11 +138,13 @@ def test_every_alert_arrives_in_time(site: Site, capsys: pytest.CaptureFixture[s
         )
 
     wait_for("all targets are up on both Prometheus servers", healthy, 90)
-    # Collect samples for rate(). Neither a healthy site nor a pause of 25 s may fire an alert meanwhile.
+    # Collect samples for rate(). Neither a healthy site nor a short pause may fire an alert meanwhile.
+    # In 20 s, the server misses a rule evaluation and up to two scrapes of its peer. From 25 s on, a third scrape can
+    # time out, and then PrometheusDown is right to fire.
     site.primary.pause()
-    time.sleep(25)
+    time.sleep(20)
     site.primary.resume()
-    time.sleep(35)
+    time.sleep(40)
     # VaultNoFailureTolerance may fire, because each of the two Vault clusters has only one node.
     assert site.arrived() <= {"VaultNoFailureTolerance"}
     start_time = site.stopped_at = time.monotonic()
