@@ -11,6 +11,8 @@ major_changes:
     module tests the snapshot on a temporary node that has no access to the KMS.
 minor_changes:
   - >-
+    vault_operator_init module - if the node does not respond, the error explains that the keys may be lost, and how to start again.
+  - >-
     vault_recovery - restores a snapshot only to a cluster that the recovery initialized or that the operator confirmed by name. It refuses
     to restore while the source cluster of the snapshot still responds, unless ``vault_recovery_origin_isolated`` is set.
   - >-

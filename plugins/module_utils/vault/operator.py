@@ -40,6 +40,7 @@ def initialize(
     Raises:
         VaultConfigError: the threshold is not valid for this number of key shares.
         VaultApiError: the cluster is already initialized, or the request failed.
+        VaultUnreachableError: there was no response. The node may be initialized, and its keys are then lost.
     """
     if not 1 <= threshold <= shares or (shares > 1 and threshold == 1):
         raise VaultConfigError(
@@ -57,7 +58,13 @@ def initialize(
         body["pgp_keys" if kind == "secret" else "recovery_pgp_keys"] = list(pgp_keys)
     if root_token_pgp_key:
         body["root_token_pgp_key"] = root_token_pgp_key
-    response = client.request("PUT", "sys/init", json=body)
+    try:
+        response = client.request("PUT", "sys/init", json=body)
+    except VaultUnreachableError as error:
+        raise VaultUnreachableError(
+            f"{error} No keys were received. If the node is now hung or initialized, kill Vault on it, move its data "
+            "directory aside, and start Vault before you try again."
+        ) from None
     keys = response.get("recovery_keys_base64") or response.get("keys_base64") or []
     auto_unseal = bool(response.get("recovery_keys_base64"))
     return {

@@ -61,7 +61,7 @@ class TestInitialize:
 
     def test_does_not_retry_the_initialization(self, vault: FakeVault) -> None:
         vault.on("GET", "sys/seal-status", {"type": "shamir"}).on("PUT", "sys/init", raises=silent())
-        with pytest.raises(VaultUnreachableError):
+        with pytest.raises(VaultUnreachableError, match=r"no response within .* No keys were received\."):
             operator.initialize(vault.client(retries=5), 1, 1)
         assert len(vault.sent("PUT", "sys/init")) == 1
 
