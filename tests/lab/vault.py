@@ -14,9 +14,9 @@ import shlex
 import shutil
 import ssl
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, contextmanager
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -176,10 +176,27 @@ class VaultCluster:
 
     def start(self) -> None:
         """Start all stopped nodes simultaneously, and wait until their APIs answer."""
-        for node in self.nodes:
-            node.data.mkdir(mode=0o700, exist_ok=True)
-            node.launch()
-        _run_in_parallel(self.nodes, VaultNode.wait_ready)
+        with self._avoid_init_deadlock():
+            for node in self.nodes:
+                node.data.mkdir(mode=0o700, exist_ok=True)
+                node.launch()
+            _run_in_parallel(self.nodes, VaultNode.wait_ready)
+
+    @contextmanager
+    def _avoid_init_deadlock(self) -> Iterator[None]:
+        """Let the first node of an empty OpenBao cluster start without retry_join (docs/reference/limitations.md)."""
+        if self.server.product == "Vault" or len(self.nodes) == 1 or any(node.data.exists() for node in self.nodes):
+            yield
+            return
+        file = self.nodes[0].config_file
+        original = file.read_text()
+        config = json.loads(original)
+        config["storage"]["raft"].pop("retry_join", None)
+        file.write_text(json.dumps(config))
+        try:
+            yield
+        finally:
+            file.write_text(original)
 
     def command(self, node: VaultNode, verb: str) -> str:
         """Return a shell command that replaces ``systemctl stop vault`` (or ``start``) on the host of the node."""
