@@ -143,11 +143,13 @@ def _build_content(options: dict[str, Any], before: Optional[Content]) -> Conten
             "Use the b64encode filter."
         ) from error
     uid, gid = (before.uid, before.gid) if before else (os.geteuid(), os.getegid())
+    mode = service_paths.parse_permissions(options["mode"], None, None).mode & 0o777
     return Content(
         data,
-        service_paths.parse_permissions(options["mode"], None, None).mode & 0o777,
+        mode,
         uid if options["uid"] is None else options["uid"],
         gid if options["gid"] is None else options["gid"],
+        before.acl if before and (before.mode, before.uid) == (mode, options["uid"]) else b"",
     )
 
 

@@ -16,6 +16,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
+import requests
+from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.node import EphemeralNode
 from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab
@@ -131,6 +133,14 @@ def test_a_host_that_reaches_a_database_is_refused(lab: Lab, options: dict[str, 
     for result in results:
         assert f"This host can reach {reachable_address}: " in result["msg"]
     assert_nothing_left(options)
+
+
+@pytest.mark.both_products
+def test_another_user_cannot_connect_to_the_ephemeral_node(tmp_path: Path) -> None:
+    with EphemeralNode(tmp_path / "node", str(vault_binary()), {}, 60) as node:
+        node.start({})
+        with pytest.raises(requests.ConnectionError):
+            requests.get(f"{node.address}/v1/sys/init", verify=str(node.directory / "ca.pem"), timeout=30)
 
 
 def test_a_missing_canary_creates_no_escrow_snapshot(options: dict[str, Any], ansible: Ansible) -> None:

@@ -359,6 +359,13 @@ def test_link_owned_by_the_prometheus_user_is_refused(site: Site, tmp_path: Path
         attacker.assert_no_harm(result.output)
 
 
+def test_promtool_does_not_read_the_links_of_the_prometheus_user(site: Site, tmp_path: Path) -> None:
+    with start_attacker() as attacker:
+        attacker.run("mkdir rules; ln -s ../../private/file rules/planted.yml")
+        result = make_configure_playbook(site, tmp_path).run(monitoring_rules_directory=str(attacker.home / "rules"))
+        assert result.rc == 0, result.output
+
+
 def test_link_that_appears_after_the_check_is_refused(site: Site, tmp_path: Path) -> None:
     with start_attacker() as attacker:
         attacker.run("mkdir rules")

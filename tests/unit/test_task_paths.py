@@ -50,10 +50,9 @@ REVIEWED_PATHS = {
         "__vault_snapshot_build_directory.path",
     ),
     "tempfile creates an unpredictable name exclusively.": ("dr_drill_host_detection_directory",),
-    "The file goes to a private directory on the controller, and is never shown.": ("ca_rotation_bundle",),
+    "make_work_directory refuses a directory that another user controls.": ("__vault_recovery_directory",),
     "The operator chose the path on the controller.": (
         "__dr_drill_state_file",
-        "__vault_recovery_directory",
         "monitoring_rules_kubernetes_manifest",
         "vault_snapshot_kubernetes_manifest",
     ),

@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Optional
 
 from ..errors import ConfigError
+from ..host.directories import open_directory
 from ..host.files import FileError, explain, read_json, read_secret
 
 CREDENTIAL_SUFFIX = "_credential"
@@ -98,11 +99,15 @@ def switch_to_directory_owner(directory: Optional[str]) -> None:
 
     Without this switch, a manual run as root would create files that the service cannot write.
 
-    Raises ConfigError if the owner's user ID has no name on this host.
+    Raises ConfigError if another user controls a link in the path, or if the owner's user ID has no name on this host.
     """
     if directory is None or os.geteuid() != 0 or not os.path.isdir(directory):
         return
-    owner = os.stat(directory).st_uid
+    try:
+        with open_directory(directory) as opened:
+            owner = opened.status.st_uid
+    except OSError as error:
+        raise ConfigError(f"Cannot use {directory}: {explain(error)}. Find out who created this path.") from error
     if owner == 0:
         return
     try:

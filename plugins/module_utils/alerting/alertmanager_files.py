@@ -17,6 +17,7 @@ import re
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
@@ -266,7 +267,7 @@ class ConfigFiles:
         directory = make_validation_directory("custodes-", AlertingError)
         temp_path = os.path.join(directory, os.path.basename(self.dest))
         try:
-            put(temp_path, after._replace(data=self._stage_templates(after.data, changes, directory), mode=0o600))
+            put(temp_path, replace(after, data=self._stage_templates(after.data, changes, directory), mode=0o600))
             templates = [item.after.data for item in changes if item.after and item.path.endswith(".tmpl")]
             self._run_amtool(temp_path, self.dest, format_for_diff(after) + b"".join(templates).decode())
         finally:
@@ -285,7 +286,7 @@ class ConfigFiles:
         for change in changes:
             if change.after and change.path in config["templates"]:
                 copies.append(os.path.join(directory, os.path.basename(change.path)))
-                put(copies[-1], change.after._replace(mode=0o600))
+                put(copies[-1], replace(change.after, mode=0o600))
         return serialize_config({**config, "templates": copies})
 
     def _check_original(self, original: Content) -> Optional[str]:

@@ -19,7 +19,8 @@ from typing import Any, Optional
 from ..host import playbook_lock, textfile
 from ..host.directories import open_directory
 from ..host.files import FileError, damaged_file_error, explain, parse_json, read_at_most, write_json
-from ..host.paths import make_directory, remove_file
+from ..host.paths import remove_file
+from ..host.service_paths import make_work_directory
 from ..host.untrusted import MAX_BYTES
 from . import chain
 from .errors import DrillError
@@ -73,10 +74,7 @@ class Drill:
         """
         killed_record = killed_sha256 = None
         if not self.check_mode:
-            try:
-                make_directory(self.directory)
-            except OSError as error:
-                raise FileError(f"Cannot create {self.directory}: {explain(error)}. Use another directory.") from error
+            make_work_directory(self.directory)
             playbook_lock.acquire(self.directory, playbook_lock.current_holder(), LOCK)
             killed_drill = self._read_journal()
             if killed_drill is not None and self._record_file(killed_drill).exists():

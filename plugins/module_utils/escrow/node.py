@@ -93,7 +93,7 @@ def _remove_unless_in_use(parent: Directory, name: str) -> None:
 
 
 class EphemeralNode:
-    """A single Vault node on 127.0.0.1, with TLS.
+    """A single Vault node on 127.0.0.1, with mutual TLS.
 
     Args:
         directory: New directory for the files of this node. The constructor creates it.
@@ -144,8 +144,9 @@ class EphemeralNode:
 
     def client(self, token: Optional[str] = None) -> VaultClient:
         """Return a client for this node."""
+        certificate, key = str(self.directory / "ca.pem"), str(self.directory / "key.pem")
         # Proxies set in the environment must not be used for loopback.
-        connection = Connection(self.address, ca_cert=str(self.directory / "ca.pem"), proxies={}, retries=0)
+        connection = Connection(self.address, certificate, client_cert=(certificate, key), proxies={}, retries=0)
         return VaultClient(connection, token)
 
     def start(self, seal: Mapping[str, Mapping[str, Any]]) -> None:
@@ -234,7 +235,7 @@ class EphemeralNode:
             "disable_mlock": True,
             # To generate a root token from key shares, Vault 2 needs this option, and OpenBao 2.5.3 needs the listener
             # option below. Other versions only log that the options are unknown. Allowing unauthenticated access is
-            # safe, because only this host can reach the node.
+            # safe, because the listener requires our client certificate.
             "enable_unauthenticated_access": ["generate-root"],
             "storage": {
                 "raft": {"path": str(self.directory / "data"), "node_id": "escrow", "performance_multiplier": "1"}
@@ -245,6 +246,9 @@ class EphemeralNode:
                     "cluster_address": f"{LOOPBACK}:{cluster_port}",
                     "tls_cert_file": str(self.directory / "ca.pem"),
                     "tls_key_file": str(self.directory / "key.pem"),
+                    # Otherwise, any local user could initialize the node, and use its root token to write our files.
+                    "tls_require_and_verify_client_cert": True,
+                    "tls_client_ca_file": str(self.directory / "ca.pem"),
                     "disable_unauthed_generate_root_endpoints": False,
                 }
             },

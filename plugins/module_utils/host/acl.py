@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Detect and remove POSIX ACLs. With an ACL, the group bits of a mode also apply to the users and groups in the ACL."""
+"""Detect, copy and remove POSIX ACLs. With an ACL, the group bits of a mode limit the users and groups in the ACL."""
 
 from __future__ import annotations
 
@@ -22,6 +22,17 @@ def has_acl(handle: int) -> bool:
     except OSError as error:
         return error.errno not in (errno.ENODATA, errno.ENOTSUP)
     return True
+
+
+def read_acl(handle: int) -> bytes:
+    """Return the access ACL of an open file or directory in the kernel's format, or b"". Raises OSError."""
+    return os.getxattr(handle, _ATTRIBUTE) if _ATTRIBUTE in _list_acls(handle) else b""
+
+
+def write_acl(handle: int, acl: bytes) -> None:
+    """Set an access ACL that `read_acl` returned. b"" changes nothing. Raises OSError."""
+    if acl:
+        os.setxattr(handle, _ATTRIBUTE, acl)
 
 
 def remove_acl(handle: int) -> None:

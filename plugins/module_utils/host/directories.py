@@ -13,18 +13,20 @@ import errno
 import os
 import stat
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from typing import IO, Union
 
-from .acl import has_acl, remove_acl
+from .acl import has_acl, read_acl, remove_acl, write_acl
 
 PathName = Union[str, "os.PathLike[str]"]
 """A path. Host scans avoid pathlib, because importing it takes 3 ms."""
 
 _DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
 # With O_PATH, which only Linux has, the parents of a directory need only the search permission.
-_SEARCH_FLAGS = _DIRECTORY_FLAGS | getattr(os, "O_PATH", 0)
+SEARCH_FLAGS = _DIRECTORY_FLAGS | getattr(os, "O_PATH", 0)
 MAX_LINKS = 40
+MAX_DEPTH = 32
+"""Maximum number of levels of subdirectories that a recursive operation enters."""
 
 
 class RefusedPathError(PermissionError):
@@ -71,7 +73,7 @@ class Directory:
 
     def mode(self, name: str) -> int:
         """Return the type and permissions of an entry. A link is not followed."""
-        return os.stat(name, dir_fd=self.handle, follow_symlinks=False).st_mode
+        return os.stat(self._check_name(name), dir_fd=self.handle, follow_symlinks=False).st_mode
 
     @contextmanager
     def open_subdirectory(self, name: str) -> Iterator[Directory]:
@@ -84,7 +86,7 @@ class Directory:
     @contextmanager
     def create(self, name: str) -> Iterator[Directory]:
         """Create a subdirectory that only the current user can open, and open it."""
-        os.mkdir(name, 0o700, dir_fd=self.handle)
+        os.mkdir(self._check_name(name), 0o700, dir_fd=self.handle)
         with self.open_subdirectory(name) as subdirectory:
             if subdirectory.status.st_uid != os.geteuid() or subdirectory.names():
                 raise _make_permission_error(subdirectory.path, "was replaced by another directory")
@@ -94,7 +96,7 @@ class Directory:
     def open_or_create(self, name: str, mode: int) -> Iterator[Directory]:
         """Open a subdirectory, and create it if it is missing. `open_directory` describes the accepted owners."""
         with suppress(FileExistsError):
-            os.mkdir(name, mode, dir_fd=self.handle)
+            os.mkdir(self._check_name(name), mode, dir_fd=self.handle)
         with self._enter(name) as directory:
             _check_owner(self, directory)
             yield directory
@@ -156,11 +158,11 @@ class Directory:
     def write(self, name: str) -> IO[bytes]:
         """Create a file with mode 0600 and open it for writing. Fails if the file exists."""
         flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC
-        return os.fdopen(os.open(name, flags, 0o600, dir_fd=self.handle), "wb")
+        return os.fdopen(os.open(self._check_name(name), flags, 0o600, dir_fd=self.handle), "wb")
 
     def replace(self, name: str, content: bytes) -> None:
         """Atomically create or replace a file, with mode 0600 and the owner of the directory."""
-        partial = f".{name}.partial"
+        partial = f".{self._check_name(name)}.partial"
         with suppress(FileNotFoundError):
             os.unlink(partial, dir_fd=self.handle)
         try:
@@ -177,18 +179,29 @@ class Directory:
 
     def rename(self, name: str, destination: Directory, new_name: str) -> None:
         """Move an entry to another open directory on the same file system. A link is moved, not followed."""
-        os.replace(name, new_name, src_dir_fd=self.handle, dst_dir_fd=destination.handle)
+        names = self._check_name(name), self._check_name(new_name)
+        os.replace(*names, src_dir_fd=self.handle, dst_dir_fd=destination.handle)
 
-    def remove(self, name: str) -> None:
+    def remove(self, name: str, levels: int = MAX_DEPTH) -> None:
         """Remove a file, a link or a directory with its content, if it exists. A link is not followed."""
+        if name in (".", ".."):
+            raise _make_permission_error(os.path.join(self.path, name), "is not the name of an entry")
+        if levels < 0:
+            raise OSError(0, f"it has more than {MAX_DEPTH} levels of subdirectories")
         with suppress(FileNotFoundError):
             if not stat.S_ISDIR(self.mode(name)):
                 os.unlink(name, dir_fd=self.handle)
                 return
             with self._enter(name) as directory:
                 for entry in directory.names():
-                    directory.remove(entry)
+                    directory.remove(entry, levels - 1)
             os.rmdir(name, dir_fd=self.handle)
+
+    def _check_name(self, name: str) -> str:
+        # The kernel would follow links and ".." in a name with a slash.
+        if "/" in name:
+            raise _make_permission_error(self.path, f"cannot have an entry named {name!r:.100}")
+        return name
 
     @contextmanager
     def _enter(self, name: str) -> Iterator[Directory]:
@@ -201,7 +214,7 @@ class Directory:
     def open(self, name: str, flags: int, mode: int = 0o600) -> int:
         """Open an entry and return its file descriptor. The flags must include O_NOFOLLOW."""
         try:
-            return os.open(name, flags, mode, dir_fd=self.handle)
+            return os.open(self._check_name(name), flags, mode, dir_fd=self.handle)
         except OSError as error:
             # If O_DIRECTORY is set, a link is reported as "Not a directory".
             if error.errno in (errno.ELOOP, errno.ENOTDIR) and stat.S_ISLNK(self.mode(name)):
@@ -232,8 +245,8 @@ def open_path(path: PathName, *, create_mode: int | None = None, protected: bool
         protected: whether to refuse a path in which another user can replace an entry.
     """
     path = os.path.join(os.getcwd(), path) if protected and not os.path.isabs(path) else os.fspath(path)
-    current = _open_start("/" if path.startswith("/") else ".")
-    remaining_parts, links = [(name, create_mode) for name in _split_path(path)], 0
+    current = open_start("/" if path.startswith("/") else ".")
+    remaining_parts, links = [(name, create_mode) for name in split_path(path)], 0
     try:
         while remaining_parts:
             name, mode = remaining_parts.pop(0)
@@ -245,102 +258,40 @@ def open_path(path: PathName, *, create_mode: int | None = None, protected: bool
                 links += 1
                 if links > MAX_LINKS:
                     raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
-                remaining_parts = [*((part, None) for part in _split_path(target)), *remaining_parts]
+                remaining_parts = [*((part, None) for part in split_path(target)), *remaining_parts]
                 if target.startswith("/"):
-                    current = _close_and_switch(current, _open_start("/"))
+                    current = close_and_switch(current, open_start("/"))
                 continue
             parent = current
-            current = _close_and_switch(
-                parent, Directory(parent.open(name, _SEARCH_FLAGS), os.path.join(parent.path, name))
+            current = close_and_switch(
+                parent, Directory(parent.open(name, SEARCH_FLAGS), os.path.join(parent.path, name))
             )
             _check_owner(parent, current)
             if protected:
                 _check_protected(current)
-        current = _close_and_switch(current, Directory(current.open(".", _DIRECTORY_FLAGS), current.path))
+        current = close_and_switch(current, Directory(current.open(".", _DIRECTORY_FLAGS), current.path))
         yield current
     finally:
         os.close(current.handle)
 
 
-def open_input(path: PathName, *, allow_inherited: bool = False) -> int:
-    """Open a regular file for reading and return its descriptor. Never block on a FIFO.
-
-    The function refuses symbolic and hard links that another user controls. Unlike `open_directory`, it accepts files
-    and directories of any owner, and it needs only the search permission on the directories.
-    If `allow_inherited` is true, it also accepts a pipe or a terminal that is already open, such as /dev/stdin.
-    """
-    current = _open_start("/" if os.path.isabs(path) else ".")
-    remaining_parts, links = _split_path(os.fspath(path)), 0
-    try:
-        while True:
-            name = remaining_parts.pop(0) if remaining_parts else "."
-            target = read_trusted_link(current, name) or _read_volume_link(current, name)
-            # Only the kernel can follow a link in /proc, because its text, such as pipe:[7], is not always a path.
-            is_kernel_link = target is not None and _is_in_proc(current)
-            if target is not None and not is_kernel_link:
-                links += 1
-                if links > MAX_LINKS:
-                    raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
-                remaining_parts = [*_split_path(target), *remaining_parts]
-                if target.startswith("/"):
-                    current = _close_and_switch(current, _open_start("/"))
-            elif remaining_parts:
-                handle = current.open(name, _SEARCH_FLAGS & ~os.O_NOFOLLOW if is_kernel_link else _SEARCH_FLAGS)
-                current = _close_and_switch(current, Directory(handle, os.path.join(current.path, name)))
-            elif is_kernel_link and allow_inherited:
-                return current.open(name, os.O_RDONLY | os.O_CLOEXEC)
-            else:
-                return _open_input_file(current, name, 0 if is_kernel_link else os.O_NOFOLLOW)
-    finally:
-        os.close(current.handle)
-
-
-def _open_input_file(directory: Directory, name: str, flags: int) -> int:
-    handle = directory.open(name, flags | os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
-    with ExitStack() as on_error:
-        on_error.callback(os.close, handle)
-        status = os.fstat(handle)
-        if not stat.S_ISREG(status.st_mode):
-            raise OSError(0, "it is not a regular file")
-        if directory.is_shared():
-            directory.check_hard_link(name, status)
-        on_error.pop_all()
-    return handle
-
-
-def _read_volume_link(directory: Directory, name: str) -> str | None:
-    """Return the target of a link that the kubelet created in a volume, or None for any other entry.
-
-    A ConfigMap volume has mode 0777. Root's links there lead to ..data, and from there to ..TIMESTAMP.
-    """
-    status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
-    if not stat.S_ISLNK(status.st_mode) or (status.st_uid, directory.status.st_uid) != (0, 0):
-        return None
-    # Another user could replace the link after the check, so accept only targets with the kubelet's names.
-    target = os.readlink(name, dir_fd=directory.handle)
-    is_timestamp = name == "..data" and target.startswith("..2") and "/" not in target
-    return target if is_timestamp or target == f"..data/{name}" else None
-
-
-def _is_in_proc(directory: Directory) -> bool:
-    with suppress(OSError):
-        return directory.status.st_dev == os.lstat("/proc/self").st_dev
-    return False
-
-
-def copy_owner_and_mode(status: os.stat_result, handle: int) -> None:
-    """Copy the owner and permissions from `status` to a new file or directory, and remove its inherited ACLs."""
+def copy_owner_and_mode(source: int, handle: int) -> None:
+    """Give a new file or directory the owner, mode and ACL of `source`, and no inherited ACL. Both are descriptors."""
+    status = os.fstat(source)
     remove_acl(handle)
     os.fchown(handle, status.st_uid, status.st_gid)
+    write_acl(handle, read_acl(source))
     os.fchmod(handle, stat.S_IMODE(status.st_mode) & 0o777)
 
 
-def _split_path(path: str) -> list[str]:
+def split_path(path: str) -> list[str]:
+    """Return the names in a path."""
     return [part for part in path.split("/") if part not in ("", ".")]
 
 
-def _open_start(path: str) -> Directory:
-    return Directory(os.open(path, _SEARCH_FLAGS), path)
+def open_start(path: str) -> Directory:
+    """Open the directory in which a path begins, "/" or ".". The caller closes it."""
+    return Directory(os.open(path, SEARCH_FLAGS), path)
 
 
 def _check_owner(parent: Directory, child: Directory) -> None:
@@ -360,7 +311,8 @@ def _check_protected(directory: Directory) -> None:
         raise _make_permission_error(directory.path, f"is writable by other users (mode {mode})")
 
 
-def _close_and_switch(old: Directory, new: Directory) -> Directory:
+def close_and_switch(old: Directory, new: Directory) -> Directory:
+    """Close `old` and return `new`."""
     os.close(old.handle)
     return new
 

@@ -17,7 +17,8 @@ from typing import IO, TYPE_CHECKING, Any
 
 from ..errors import CustodesError
 from .acl import remove_foreign_acl
-from .directories import Directory, PathName, RefusedPathError, open_directory, open_input
+from .directories import Directory, PathName, RefusedPathError, open_directory
+from .input_files import open_input
 from .paths import open_for_reading, split
 from .untrusted import MAX_BYTES, load_json
 

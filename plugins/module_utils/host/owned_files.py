@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import os
 import stat
+from dataclasses import dataclass, field
 from typing import NamedTuple, Optional
 
+from .acl import read_acl, write_acl
 from .files import FileError, explain, new_file, read_at_most
 from .paths import open_for_reading, remove_file
 
@@ -16,13 +18,19 @@ NOT_OURS = "(not written by this module, and not shown: it may hold secrets)\n"
 """The text that a diff shows instead of content from another author."""
 
 
-class Content(NamedTuple):
-    """The data, permissions and owner of a file."""
+@dataclass(frozen=True)
+class Content:
+    """The data, permissions and owner of a file.
+
+    A file that keeps its mode must also keep its ACL. Otherwise, its group would get the access of the ACL's users.
+    Comparisons ignore the ACL, because a new file can inherit one from its directory.
+    """
 
     data: bytes
     mode: int
     uid: int
     gid: int
+    acl: bytes = field(default=b"", compare=False)
 
 
 class Change(NamedTuple):
@@ -41,12 +49,12 @@ def read(path: str, max_bytes: int) -> Optional[Content]:
     """
     try:
         with open_for_reading(path) as file:
-            status, data = os.fstat(file.fileno()), read_at_most(file, max_bytes)
+            status, data, acl = os.fstat(file.fileno()), read_at_most(file, max_bytes), read_acl(file.fileno())
     except FileNotFoundError:
         return None
     except OSError as error:
         raise FileError(f"Cannot read {path}: {explain(error)}.") from error
-    return Content(data, stat.S_IMODE(status.st_mode), status.st_uid, status.st_gid)
+    return Content(data, stat.S_IMODE(status.st_mode), status.st_uid, status.st_gid, acl)
 
 
 def put(path: str, content: Optional[Content]) -> None:
@@ -59,6 +67,7 @@ def put(path: str, content: Optional[Content]) -> None:
             file.write(content.data)
             file.flush()
             os.fchown(file.fileno(), content.uid, content.gid)
+            write_acl(file.fileno(), content.acl)
             os.fchmod(file.fileno(), content.mode)
     except OSError as error:
         raise FileError(f"Cannot write {path}: {explain(error)}.") from error

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import IO
 
-from .acl import remove_foreign_acl
+from .acl import remove_acl, remove_foreign_acl
 from .directories import MAX_LINKS, Directory, PathName, RefusedPathError, open_directory, open_path, read_trusted_link
 
 
@@ -86,6 +86,9 @@ def set_permissions(parent: Directory, child: Directory, mode: int, uid: int, gi
         )
     if old.st_uid == os.geteuid() and not child.names():
         remove_foreign_acl(child.handle, parent.handle)
+    elif old.st_uid not in (0, os.geteuid()) and uid not in (-1, old.st_uid):
+        # Through a default ACL, the previous owner could keep access to every new file.
+        remove_acl(child.handle)
     if (uid, gid) != (-1, -1):
         os.fchown(child.handle, uid, gid)
     os.fchmod(child.handle, mode)

@@ -16,13 +16,14 @@ import pwd
 import stat
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import NamedTuple, Optional
 
 from . import owned_files
 from .directories import MAX_LINKS, Directory, open_directory, read_trusted_link
 from .files import FileError, explain
 from .owned_files import Content
-from .paths import set_permissions
+from .paths import make_directory, set_permissions
 
 _DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
 
@@ -72,17 +73,45 @@ def resolve(path: str) -> str:
     return resolved
 
 
-def is_exposed(path: str) -> bool:
-    """Return whether another user can replace the path or one of its parent directories. Raises FileError."""
+def is_exposed(path: str, trusted: str = "/") -> bool:
+    """Return whether another user can replace the path or one of its parent directories. Raises FileError.
+
+    The directory `trusted`, an absolute path without links, and its parents are not checked.
+    """
     resolved = resolve(path)
     with _report_errors("use", path):
         while resolved != "/":
             resolved, name = os.path.split(resolved)
+            if resolved == trusted != "/":
+                break
             with suppress(FileNotFoundError), open_directory(resolved) as directory:
                 status = _stat_entry(directory, name)
                 if directory.is_shared() and not (status and directory.protects(status)):
                     return True
     return False
+
+
+def make_work_directory(path: Path) -> None:
+    """Create the directory of a recovery or a drill on the controller with mode 0700, if it is missing.
+
+    Tasks use this directory by name and act on its files, so no other user may control it. The parents are checked only
+    below the directory in which ansible-playbook was started, because its writers already control ansible.cfg.
+
+    Raises:
+        FileError: the directory cannot be created, or another user can change it.
+    """
+    try:
+        make_directory(path)
+        with open_directory(path) as directory:
+            is_shared = directory.is_shared()
+    except OSError as error:
+        raise FileError(f"Cannot create {path}: {explain(error)}. Choose another directory.") from error
+    current = os.path.realpath(os.environ.get("PWD") or ".")
+    if is_shared or (resolve(str(path)) != current and is_exposed(str(path), current)):
+        raise FileError(
+            f"Cannot use {path}: another user can write to it or to one of its parent directories, and could forge its "
+            "files. Nothing was changed. Use a directory that only you can write to."
+        )
 
 
 def read(path: str, max_bytes: int) -> Optional[Content]:

@@ -28,7 +28,7 @@ from typing import Any, NamedTuple, Optional
 
 from ..host.ca_file import create_tls_context
 from ..host.deadline import finish_in_time
-from ..host.directories import open_input
+from ..host.input_files import open_input
 from ..host.untrusted import DataError, check_types, check_value_count, load_json, read_response
 from .errors import HttpError, LogsError
 from .marker import is_marker_line

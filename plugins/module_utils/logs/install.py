@@ -18,6 +18,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
+from ..host.acl import read_acl, write_acl
 from ..host.deadline import finish_in_time
 from ..host.files import FileError, explain, new_file
 from ..host.owned_files import NOT_OURS
@@ -60,13 +61,14 @@ class Change(NamedTuple):
     """A file to change. `before` is its current content, or None if it does not exist.
 
     `is_foreign` is true if the current file belongs to another user. The diff then omits the current content.
-    `status` has the owner and mode of the current file, for the rollback.
+    `status` and `acl` have the owner and permissions of the current file, for the rollback.
     """
 
     desired: File
     before: Optional[str]
     is_foreign: bool = False
     status: Optional[os.stat_result] = None
+    acl: bytes = b""
 
     @property
     def diff(self) -> dict[str, str]:
@@ -234,7 +236,7 @@ class Installation:
             # Disable the service before the files are restored, because systemctl disable needs the unit file.
             self._try_systemctl("disable")
         for change in changes:
-            self._write_or_remove(change.desired, change.before, change.status)
+            self._write_or_remove(change.desired, change.before, change.status, change.acl)
         if not self._service:
             return "nothing was restarted"
         # Without a daemon-reload, systemd keeps using the removed unit, even if a package's unit has the same name.
@@ -329,15 +331,17 @@ class Installation:
             if is_masked(self._path(file)):
                 return Change(file, "")
             with open_for_reading(self._path(file)) as stream:
-                status = os.fstat(stream.fileno())
-                return Change(file, stream.read().decode(), status.st_uid != os.geteuid(), status)
+                status, acl = os.fstat(stream.fileno()), read_acl(stream.fileno())
+                return Change(file, stream.read().decode(), status.st_uid != os.geteuid(), status, acl)
         except FileNotFoundError:
             return Change(file, None)
         except (OSError, UnicodeDecodeError) as error:
             reason = explain(error) if isinstance(error, OSError) else "it is not text"
             raise LogsError(f"Cannot read {file.path}: {reason}.") from error
 
-    def _write_or_remove(self, file: File, content: Optional[str], previous: Optional[os.stat_result] = None) -> None:
+    def _write_or_remove(
+        self, file: File, content: Optional[str], previous: Optional[os.stat_result] = None, acl: bytes = b""
+    ) -> None:
         path = self._path(file)
         try:
             if content is None:
@@ -350,6 +354,7 @@ class Installation:
                     # Only root can give a file to another user.
                     with suppress(PermissionError):
                         os.fchown(stream.fileno(), previous.st_uid, previous.st_gid)
+                write_acl(stream.fileno(), acl)
                 os.fchmod(stream.fileno(), previous.st_mode & 0o777 if previous else file.mode)
         except FileError as error:
             raise LogsError(str(error)) from error

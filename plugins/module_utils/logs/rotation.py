@@ -23,6 +23,8 @@ from fnmatch import fnmatchcase
 from itertools import combinations
 from typing import Any, NamedTuple, Optional
 
+from ..host import service_paths
+from ..host.files import FileError
 from . import inputs, logrotate
 
 SCRIPT = "custodes-rotated.sh"
@@ -253,8 +255,9 @@ def _split_directory(pattern: str) -> tuple[str, str]:
 
 def _resolve(pattern: str) -> str:
     directory, rest = _split_directory(pattern)
-    with suppress(ValueError):
-        return os.path.realpath(directory or "/").rstrip("/") + rest
+    # The result is an exclusion pattern, so the target of a user's link could exclude the files of other users.
+    with suppress(FileError, ValueError):
+        return service_paths.resolve(directory or "/").rstrip("/") + rest
     return pattern
 
 

@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import IO, Any
 from urllib.parse import urlsplit
 
-from ..host.directories import Directory, copy_owner_and_mode, open_directory
+from ..host.directories import MAX_DEPTH, Directory, copy_owner_and_mode, open_directory
 from ..host.files import FileError, explain
 from ..host.paths import set_permissions
 from ..host.ports import probe_ports
@@ -34,7 +34,6 @@ CONNECT_TIMEOUT = 3.0
 """Timeout for a connection to a node, in seconds."""
 
 _CONFIG_KEY = re.compile(b"latest_config")
-_MAX_DEPTH = 32
 
 
 def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
@@ -188,8 +187,8 @@ def _filter_vault_entries(names: Sequence[str]) -> list[str]:
 
 def _measure(directory: Directory, names: Sequence[str], depth: int = 0) -> int:
     """Return the size in bytes of the regular files in and below these entries. Links are not followed."""
-    if depth > _MAX_DEPTH:
-        raise OSError(0, f"it has more than {_MAX_DEPTH} levels of subdirectories")
+    if depth > MAX_DEPTH:
+        raise OSError(0, f"it has more than {MAX_DEPTH} levels of subdirectories")
     size = 0
     for name in names:
         # An entry may disappear during the scan, because a running Vault deletes old Raft snapshots.
@@ -267,7 +266,8 @@ def delete(path: Path, writes: bool = True) -> list[str]:
     try:
         with open_directory(path) as data_directory:
             names = [name for name in data_directory.names() if name in (DATABASE, PEERS.parts[0])]
-            for name in names if writes else []:
+            # The database comes first, so that it is deleted even if the directory cannot be deleted.
+            for name in reversed(names) if writes else []:
                 data_directory.remove(name)
     except OSError as error:
         raise FileError(f"Cannot delete Vault's data in {path}: {explain(error)}.") from error
@@ -314,7 +314,7 @@ def _copy_into(source: Directory, names: Sequence[str], parent: Directory, direc
             else:
                 _copy(source, name, dest)
         # Set the owner and mode last, so that only root can write to the directory during the copy.
-        copy_owner_and_mode(source.status, dest.handle)
+        copy_owner_and_mode(source.handle, dest.handle)
 
 
 def _copy(source: Directory, name: str, dest: Directory) -> None:
@@ -322,5 +322,5 @@ def _copy(source: Directory, name: str, dest: Directory) -> None:
         shutil.copyfileobj(file, target, 1024 * 1024)
         target.flush()
         status = os.fstat(file.fileno())
-        copy_owner_and_mode(status, target.fileno())
+        copy_owner_and_mode(file.fileno(), target.fileno())
         os.utime(target.fileno(), ns=(status.st_atime_ns, status.st_mtime_ns))

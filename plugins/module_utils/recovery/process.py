@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
@@ -13,8 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from ..host import playbook_lock as lock
-from ..host.files import FileError, explain, new_file, write_json
-from ..host.paths import make_directory
+from ..host.files import new_file, write_json
+from ..host.service_paths import make_work_directory
 from .diagnosis import explain_failure
 from .errors import RecoveryError
 from .journal import Journal
@@ -53,17 +54,18 @@ class Recovery:
             FileError: the directory cannot be used.
         """
         if self.writes:
-            try:
-                make_directory(self.directory)
-            except OSError as error:
-                raise FileError(
-                    f"Cannot create {self.directory}: {explain(error)}. Choose another directory."
-                ) from error
+            make_work_directory(self.directory)
             lock.acquire(self.directory, lock.current_holder(), "recovery")
         previous = Journal.load(self.directory)
         # Reuse the previous lock ID, even if the journal is renamed below. The locks of a killed run still exist, and
         # they would block a run with a new ID.
         lock_id = lock_id or (previous.data.get("lock_id", "") if previous is not None else "")
+        # Root uses the ID as a file name on every node.
+        if not re.fullmatch(r"[\w-]{0,64}", str(lock_id)):
+            raise RecoveryError(
+                f"Cannot start: {lock_id!r:.80} is not a valid lock ID. Nothing was changed. Find out who changed the "
+                f"files in {self.directory}, and use another directory."
+            )
         if previous is not None and previous.is_abandoned(now):
             if self.writes:
                 previous.archive()

@@ -14,6 +14,7 @@ import re
 import ssl
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext, suppress
+from dataclasses import replace
 from typing import Any, NamedTuple, Optional
 
 from ..host.files import FileError
@@ -179,7 +180,7 @@ def reject_unlisted(source: str, existing: Iterable[str], listed: set[str]) -> N
 def inherit_permissions(data: bytes, before: Optional[Content]) -> Content:
     """Return the data with the owner and mode of the existing file. A new file is readable by all users."""
     if before:
-        return before._replace(data=data)
+        return replace(before, data=data)
     return Content(data, 0o644, os.geteuid(), os.getegid())
 
 

@@ -9,8 +9,8 @@ import os
 from collections.abc import Callable, Mapping
 from typing import Any, Optional
 
-from ..host.directories import open_input
 from ..host.files import explain, read_secret
+from ..host.input_files import open_input
 from .client import VaultClient
 from .errors import VaultApiError, VaultAuthError, VaultConfigError, VaultPermissionError
 from .products import read_variable

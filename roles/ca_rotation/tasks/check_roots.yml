@@ -5,7 +5,7 @@
     mode: "0700"
   check_mode: false
 
-# The fetch module follows links in this directory. The current directory is exempt, because its writers already control ansible.cfg.
+# The copy module follows links in this directory. The current directory is exempt, because its writers already control ansible.cfg.
 - name: Check whether another user can change the directory for the roots
   custodes.security_dr.safe_file_info:
     paths: ["{{ __ca_rotation_directory }}/new.pem"]

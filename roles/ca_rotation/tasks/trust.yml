@@ -2,16 +2,11 @@
 - name: Find the file that contains all trusted roots
   ansible.builtin.import_tasks: find_bundle.yml
 
-- name: Fetch this host's trust store to check whether it has the old root
-  ansible.builtin.fetch:
-    src: "{{ ca_rotation_bundle or __ca_rotation_system_store.system_bundle }}"
-    dest: "{{ __ca_rotation_directory }}/{{ inventory_hostname }}.bundle.pem"
-    flat: true
-    fail_on_missing: false
+- name: Read this host's trust store to check whether it has the old root
+  custodes.security_dr.safe_file_info:
+    paths: ["{{ ca_rotation_bundle or __ca_rotation_system_store.system_bundle }}"]
+    return_content: true
   register: __ca_rotation_initial_bundle
-  # Fetching a file does not change the host.
-  changed_when: false
-  check_mode: false
   when: __ca_rotation_skip_old
 
 - name: Add the roots to this host's trust store

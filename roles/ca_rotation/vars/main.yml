@@ -18,8 +18,7 @@ __ca_rotation_base64_values: >-
   {{ hostvars['localhost'].__ca_rotation_pem.values()
   | map('regex_replace', '(?s)^.*-----BEGIN CERTIFICATE-----|-----END CERTIFICATE-----.*$', '') | map('split') | map('join') }}
 __ca_rotation_base64: "{{ dict(hostvars['localhost'].__ca_rotation_pem | zip(__ca_rotation_base64_values)) }}"
-__ca_rotation_bundle_text: >-
-  {{ lookup('ansible.builtin.file', __ca_rotation_initial_bundle.dest) | split | join if __ca_rotation_initial_bundle.checksum is defined else '' }}
+__ca_rotation_bundle_text: "{{ __ca_rotation_initial_bundle.files | default([]) | map(attribute='content') | map('b64decode') | join | split | join }}"
 __ca_rotation_has_old: "{{ __ca_rotation_base64.old is defined and __ca_rotation_base64.old in __ca_rotation_bundle_text }}"
 __ca_rotation_has_new: "{{ __ca_rotation_base64.new in __ca_rotation_bundle_text }}"
 __ca_rotation_excluded_names: "{{ [ca_rotation_old] if __ca_rotation_skip_old and not __ca_rotation_has_old else [] }}"

@@ -41,7 +41,7 @@
     path: "{{ monitoring_rules_scrape_file }}"
     content: "{{ lookup('ansible.builtin.template', 'scrape.yml.j2') | b64encode }}"
     mode: "0644"
-    validate: ["{{ monitoring_rules_promtool }}", check, config]
+    validate: "{{ __monitoring_rules_check_config }}"
   when: __monitoring_rules_present and monitoring_rules_scrape_file | length > 0
   diff: "{{ __monitoring_rules_show_diff and monitoring_rules_scrape_file not in __monitoring_rules_unmanaged_files }}"
   register: __monitoring_rules_scrape_written
@@ -76,7 +76,7 @@
     uid: "{{ __monitoring_rules_config_stat.uid | default(omit) }}"
     gid: "{{ __monitoring_rules_config_stat.gid | default(omit) }}"
     mode: "{{ __monitoring_rules_config_stat.mode | default('0644') }}"
-    validate: ["{{ monitoring_rules_promtool }}", check, config]
+    validate: "{{ __monitoring_rules_check_config }}"
   when: __monitoring_rules_present and monitoring_rules_install | bool
   # Show the diff only if this role wrote the existing configuration. Any other configuration may contain secrets.
   diff: "{{ __monitoring_rules_show_diff and not __monitoring_rules_config_unmanaged }}"

@@ -54,6 +54,8 @@ __monitoring_rules_unmanaged_files: >-
 __monitoring_rules_config_unmanaged: "{{ __monitoring_rules_config_file in __monitoring_rules_unmanaged_files }}"
 # The diff is not shown if another user could rename a file with secrets to one of these paths.
 __monitoring_rules_show_diff: "{{ ansible_diff_mode and not __monitoring_rules_existing.exposed }}"
+# Without --syntax-only, promtool reads every file that the configuration names, as root, including the links of another user.
+__monitoring_rules_check_config: "{{ [monitoring_rules_promtool, 'check', 'config'] + (['--syntax-only'] if __monitoring_rules_existing.exposed else []) }}"
 __monitoring_rules_base_config:
   global:
     scrape_interval: "{{ __monitoring_rules_scrape_interval }}"

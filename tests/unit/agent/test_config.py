@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import json
-import os
+from contextlib import nullcontext
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import config
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import ConfigError, read_config
+from unit.local_attacker import start_attacker
 
 SECRET = "s.do-not-show-me"
 
@@ -107,10 +108,8 @@ class TestSwitchToDirectoryOwner:
         return recorded_calls
 
     def set_owner(self, monkeypatch: pytest.MonkeyPatch, uid: int) -> None:
-        real = os.stat
-        monkeypatch.setattr(
-            config.os, "stat", lambda path, **kwargs: SimpleNamespace(st_uid=uid, st_mode=real(path, **kwargs).st_mode)
-        )
+        directory = SimpleNamespace(status=SimpleNamespace(st_uid=uid))
+        monkeypatch.setattr(config, "open_directory", lambda _path: nullcontext(directory))
 
     def test_root_sets_the_groups_before_switching_to_the_owner(
         self, tmp_path: Path, calls: list[tuple[str, ...]], monkeypatch: pytest.MonkeyPatch
@@ -136,4 +135,12 @@ class TestSwitchToDirectoryOwner:
         self.set_owner(monkeypatch, 4_000_000)
         with pytest.raises(ConfigError, match="user ID 4000000"):
             config.switch_to_directory_owner(str(tmp_path))
+        assert calls == []
+
+    def test_link_of_another_user_does_not_choose_the_user(self, request: pytest.FixtureRequest) -> None:
+        with start_attacker() as attacker:
+            calls = request.getfixturevalue("calls")
+            attacker.run("mkdir target; ln -s target state")
+            with pytest.raises(ConfigError, match="is a link, which is not followed"):
+                config.switch_to_directory_owner(str(attacker.home / "state"))
         assert calls == []

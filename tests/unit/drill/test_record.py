@@ -285,9 +285,10 @@ def test_retired_part_has_no_metric(directory: Path) -> None:
 
 
 class TestForgery:
-    def test_directory_that_others_can_write_to_is_refused(self, directory: Path) -> None:
+    @pytest.mark.parametrize("shared", [".", ".."])
+    def test_directory_that_others_can_write_to_is_refused(self, directory: Path, shared: str) -> None:
         directory.mkdir()
-        directory.chmod(0o777)
+        (directory / shared).chmod(0o777)
         with pytest.raises(FileError, match="another user can write to it"):
             Drill(directory).start(make_details(), [], START)
 

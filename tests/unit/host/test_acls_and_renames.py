@@ -8,6 +8,7 @@ from __future__ import annotations
 import grp
 import os
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -18,10 +19,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import paths, service_paths
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import Directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import (
+    Directory,
+    RefusedPathError,
+    open_directory,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Content
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import back_up_data, inspect_data
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import (
+    back_up_data,
+    delete,
+    inspect_data,
+)
 from unit.local_attacker import UID, Attacker, allow_by_acl, start_attacker
 
 
@@ -169,3 +178,61 @@ def test_files_of_a_renamed_directory_are_not_deleted_as_secrets(attacker: Attac
         with pytest.raises(AlertingError, match="could have renamed a different"):
             operation()
     assert (attacker.home / "alertmanager-secrets/x.json").exists()
+
+
+def test_replaced_and_copied_files_keep_their_acl(attacker: Attacker) -> None:
+    directory = create_directory(attacker.directory / "etc", 0o755)
+    file = (directory / "x.json").rename(directory / "vault.db")
+    allow_by_acl(file)
+    file.chmod(0o640)
+    before = service_paths.read(str(file), 100)
+    assert before is not None
+    service_paths.put(str(file), replace(before, data=b"new"))
+    back_up_data(directory, "now", move=False)
+    attacker.run(f"grep -q new {file}; grep -q new {directory}/custodes-backup-now/vault.db")
+
+
+def test_previous_owner_of_a_directory_keeps_no_default_acl(attacker: Attacker) -> None:
+    allow_by_acl(attacker.home, "default")
+    paths.set_up_directory(attacker.home, 0o755, 0, 0)
+    service_paths.put(f"{attacker.home}/key", Content(b"key", 0o640, 0, 0))
+    attacker.run("test -f key; test ! -r key")
+
+
+def test_deep_tree_does_not_prevent_the_deletion_of_the_database(attacker: Attacker) -> None:
+    attacker.run(f"touch vault.db; mkdir -p raft{'/d' * 40}")
+    with pytest.raises(FileError, match="levels of subdirectories"):
+        delete(attacker.home)
+    assert not (attacker.home / "vault.db").exists()
+
+
+BY_NAME: dict[str, Callable[[Directory, str], object]] = {
+    "remove": Directory.remove,
+    "read": Directory.read,
+    "write": Directory.write,
+    "create": lambda directory, name: directory.create(name).__enter__(),
+    "replace": lambda directory, name: directory.replace(name, b""),
+    "rename": lambda directory, name: directory.rename(name, directory, "new"),
+}
+
+
+@pytest.mark.parametrize("operation", BY_NAME)
+def test_name_cannot_leave_its_directory(attacker: Attacker, operation: str) -> None:
+    with open_directory(attacker.home) as directory:
+        with pytest.raises(RefusedPathError, match="cannot have an entry named"):
+            BY_NAME[operation](directory, "../private/file")
+        with pytest.raises(RefusedPathError):
+            directory.remove("..")
+    attacker.assert_no_harm()
+
+
+def test_work_directory_below_another_user_is_refused(attacker: Attacker, monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(FileError, match="another user can write to it or to one of its parent"):
+        service_paths.make_work_directory(attacker.home / "drills")
+    # The operator started ansible-playbook here, with sudo.
+    monkeypatch.setenv("PWD", str(attacker.home))
+    service_paths.make_work_directory(attacker.home / "drills/recovery")
+    attacker.run("mkdir planted")
+    for name in ("planted", "planted/recovery"):
+        with pytest.raises(FileError, match="another user can write to it"):
+            service_paths.make_work_directory(attacker.home / name)

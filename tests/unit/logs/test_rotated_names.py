@@ -79,6 +79,13 @@ def test_an_excluded_log_file_keeps_its_rotated_files(tmp_path: Path) -> None:
     assert plan(tmp_path, "/l/*.log", exclude="*/app.log") == ([], "")
 
 
+def test_a_link_of_one_user_does_not_exclude_the_files_of_others(tmp_path: Path) -> None:
+    create(tmp_path, "/srv/alice/logs/app.log {}", "srv/alice/other", "srv/bob/logs/audit.log")
+    (tmp_path / "srv/alice").chmod(0o777)
+    (tmp_path / "srv/alice/logs").symlink_to("../*[/logs")
+    assert plan(tmp_path, "/srv/*/logs/*.log*")[0] == ["/srv/alice/logs/app.log.[0-9]"]
+
+
 def test_an_exclusion_uses_the_directory_name_of_the_input(tmp_path: Path) -> None:
     create(tmp_path, "/data/app.log {}", "data/app.log")
     (tmp_path / "l").symlink_to("data")

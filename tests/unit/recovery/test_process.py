@@ -146,3 +146,16 @@ def test_markdown_escapes_messages(directory: Path) -> None:
 )
 def test_duration(seconds: float | None, words: str) -> None:
     assert duration(seconds) == words
+
+
+def test_lock_id_in_the_journal_cannot_be_a_path(directory: Path) -> None:
+    journal = Recovery(directory, writes=True).start(NODES, time_at(0))["journal"]
+    (directory / JOURNAL_FILE).write_text(json.dumps({**journal, "lock_id": "./../../opt/vault/data"}))
+    with pytest.raises(RecoveryError, match="not a valid lock ID"):
+        Recovery(directory, writes=True).start(NODES, time_at(1))
+
+
+def test_directory_below_a_shared_parent_is_refused(directory: Path) -> None:
+    directory.parent.chmod(0o777)
+    with pytest.raises(FileError, match="one of its parent directories"):
+        Recovery(directory, writes=True).start(NODES, time_at(0))
