@@ -46,6 +46,11 @@
         path: "{{ vault_escrow_snapshot | custodes.security_dr.controller_path }}"
       register: __vault_escrow_snapshot
 
+    - name: Show the newer snapshots that were rejected
+      ansible.builtin.debug:
+        var: __vault_escrow_snapshot.rejected
+      when: __vault_escrow_snapshot.rejected | length > 0
+
     - name: Ask for the recovery key shares
       ansible.builtin.pause:
         prompt: Recovery key shares of the source cluster, separated by spaces (input is hidden)

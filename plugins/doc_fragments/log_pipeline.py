@@ -72,7 +72,7 @@ options:
     default: 0
   local_file:
     description:
-      - Local copy of all lines, written to C(all.log) in the C(path) directory (default C(/var/log/fluent-bit-local)).
+      - Local copy of all lines, written to C(all.log) in the C(path) directory (default C(/var/lib/fluent-bit/local)).
         Fluent Bit rotates the file when it reaches C(max_bytes) (default 100 MB). C(keep) is the number of rotated
         files to keep (default 10).
     type: dict

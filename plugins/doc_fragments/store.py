@@ -29,8 +29,7 @@ options:
         required: true
       required:
         description:
-          - Whether the backup fails if it cannot write a verified copy to this store. Modules that only read a store
-            ignore this option.
+          - Whether the backup fails if it cannot write a verified copy to this store. Other modules ignore this option.
         type: bool
         default: true
       retention:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reject options that are set but empty."""
+"""Reject options that are set but empty, or that Ansible would reject with a message that quotes a secret."""
 
 from __future__ import annotations
 
@@ -29,6 +29,17 @@ def empty_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, An
         f"Cannot run the task: {', '.join(empty_names)} {'is' if len(empty_names) == 1 else 'are'} set but empty. "
         "Nothing was changed. Set a value, or omit the option, for example with the default(omit, true) filter."
     )
+
+
+def find_misplaced_lists(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the name of each option that has a list inside a list where the argument spec expects a dictionary."""
+    for option, rules in spec.items():
+        for name in params.keys() & {option, *rules.get("aliases", ())} if rules.get("options") else ():
+            for item in params[name] if isinstance(params[name], list) else [params[name]]:
+                if isinstance(item, list):
+                    yield name
+                elif isinstance(item, Mapping):
+                    yield from (f"{name}.{inner}" for inner in find_misplaced_lists(rules["options"], item))
 
 
 def empty_items(spec: Mapping[str, Mapping[str, Any]], values: Mapping[str, Any]) -> str | None:

@@ -25,13 +25,12 @@ from .secret_patterns import skip
 HIDDEN = "(hidden)"
 MIN_SECRET_LENGTH = 4
 """A shorter value is not masked in messages, because it would match parts of ordinary words."""
-
 _REFERENCE = ("env://", "file://", "${", HIDDEN)
 _COMMAND_OPTIONS = frozenset({"command", "commands"})
 _OPAQUE_OPTIONS = _COMMAND_OPTIONS | {"query", "role_id", "config", "validation_config", "extra_config", "unit"}
 _RESULT_OPTIONS = {"snapshot", "node_checks", "earlier_plan", "origin_responses", "endpoint_scan", "facts", "detail"}
 """Options that hold the result of another module. There, a key such as ``token`` names a mount or a count."""
-_TEXT_RESULTS = frozenset({"msg", "exception", "problem", "problems", "summary", "description", "diff"})
+_TEXT_RESULTS = {"msg", "exception", "problem", "problems", "summary", "description", "detail", "instance", "diff"}
 
 
 class _Url(NamedTuple):
@@ -50,7 +49,8 @@ class _Url(NamedTuple):
         rest, end = url[len(scheme) :], 0
         authority = re.split(r"[/?#]", rest)[0]
         if "@" in rest and not re.fullmatch(patterns.HOST, authority):
-            end = (authority if "@" in authority else rest).rindex("@") + 1
+            has_host = "@" in authority and re.fullmatch(patterns.HOST, authority.rpartition("@")[2])
+            end = (authority if has_host else rest).rindex("@") + 1
         # In user:123/word@host and user:a@b/word@host, the beginning of the password looks like a port or a host.
         match = re.match(r"[^/?#:\[]*:[^/?#]*/(?![a-z._-]*\d{0,2}/)[^?#]*[^/?#]@", rest)
         end = max(end, match.end() if match else 0)
@@ -146,7 +146,7 @@ class Redactor:
         secrets = [part for part in (*segments, *re.split(r"[?#&=]", url.query)) if len(part) > 15]
         # Libraries split a URL at the first delimiter in its password, and report the parts as a port and a path.
         user, _colon, password = url.user_info[:-1].partition(":")
-        if len(parts := re.split(r"[/?#]", password)) > 1:
+        if len(parts := re.split(r"[/?#:@\\]", password)) > 1:
             secrets += [*parts, f"'{parts[0]}'", f"{user}:{parts[0]}"]
         return secrets
 

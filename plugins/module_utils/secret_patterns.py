@@ -32,7 +32,7 @@ HOST = r"(?:[\w.-]*|\[[\w:.%]+\])(?::\d+)?"
 # Go's MySQL driver writes an address without a scheme: user:password@tcp(host).
 DSN_PASSWORD = r"(?<![\w.-])[\w.-]{1,80}:(\S{1,256})@(?:tcp|unix)\("  # noqa: S105 - a pattern
 # The address of a proxy needs no scheme either.
-PROXY_PASSWORD = r"""(?i)proxy[= ]["']?[\w.%-]{1,80}:(?!//|\$)(\S{1,256})@"""  # noqa: S105 - a pattern
+PROXY_PASSWORD = r"""(?i)(?:proxy[= ]|(?<!\S)-x )["']?[\w.%-]{1,80}:(?!//|\$)(\S{1,256})@"""  # noqa: S105 - a pattern
 URL_OPTION = r"(?:.*_)?(?:urls?|uri|proxy|proxies|nodes|address|endpoint)"
 ORDINARY_SEGMENT = r"(?=.{0,15}\Z)[a-z._-]*\d{0,2}|\{\w+\}"
 TOKEN = (

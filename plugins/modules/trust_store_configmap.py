@@ -184,6 +184,8 @@ def _publish(module: SecurityDrModule) -> dict[str, Any]:
     if not options["publish"]:
         bundle.verify(plan, options["wait_timeout"])
         return result
+    if bundle.listing_problem:
+        module.warn(f"Cannot check the ConfigMaps {name} of other namespaces. {bundle.listing_problem}")
     if plan.unselected:
         module.warn(
             f"These namespaces no longer match namespace_selector: {', '.join(plan.unselected)}. Their ConfigMap "

@@ -37,6 +37,13 @@ options:
     type: list
     elements: str
     required: true
+  nodes:
+    description:
+      - Addresses of all cluster nodes. The module sends the key shares only to the leader among these addresses.
+      - If empty, it sends them to the leader that O(url) reports, which can belong to another cluster.
+    type: list
+    elements: str
+    default: []
   cancel_existing:
     description:
       - Whether to cancel a root token generation that is already in progress. Another operator may have started it.
@@ -90,6 +97,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "key_shares": {"type": "list", "elements": "str", "required": True, "no_log": True},
+            "nodes": {"type": "list", "elements": "str", "default": []},
             "cancel_existing": {"type": "bool", "default": False},
             "wait_timeout": {"type": "float", "default": 30.0},
         },
@@ -110,10 +118,9 @@ def main() -> None:
             if refused := refusal_reason([node], is_allowed(client), enabled=True):
                 raise VaultConfigError(f"Cannot generate a root token: {refused}")
             return {"changed": True}
-        return {
-            "changed": True,
-            "token": generate_root(client.for_leader(), options["key_shares"], options["cancel_existing"]),
-        }
+        nodes = options["nodes"]
+        leader = client.for_listed_leader(nodes, options["wait_timeout"]) if nodes else client.for_leader()
+        return {"changed": True, "token": generate_root(leader, options["key_shares"], options["cancel_existing"])}
 
     module.run(action)
 

@@ -44,6 +44,7 @@ options:
   dest:
     description:
       - Path to the new file or to an existing directory. If this is a directory, the snapshot keeps its name.
+      - An existing file with that name is replaced, so do not use the directory of a snapshot store.
     type: path
     required: true
   candidates:

@@ -242,6 +242,14 @@ def test_secret_that_a_tenant_modified_does_not_block_the_issuer() -> None:
     assert ["is not the new root" in result.problem for result in Replay(renewed).ensure(names="api api")] == [True] * 2
 
 
+def test_request_to_the_issuer_of_a_tenant_does_not_block_the_shared_issuer() -> None:
+    renewed = state("renewed_by_old_key")
+    renewed["requests"][-1]["spec"]["issuerRef"] = {"name": "own"}
+    server = Replay(state("old"), renewed)
+    server.ensure(names="api api")
+    assert len(server.updates) == 2
+
+
 def test_unreadable_certificate_does_not_hide_the_next_one() -> None:
     broken = state("old")
     pem = make_unreadable([(ALT_NAMES, "3003820161")] * 2).public_bytes(Encoding.PEM)

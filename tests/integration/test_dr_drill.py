@@ -8,12 +8,14 @@ from __future__ import annotations
 import json
 import re
 import sys
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 
@@ -227,6 +229,24 @@ def test_missing_isolation_fault_without_effect_and_lost_alert_fail_their_parts(
     assert "DR_DRILL_TEST did not arrive at the webhook receiver within 2 s" in join_findings(record)
 
 
+def test_failed_search_for_an_earlier_alert_fails_the_monitoring_part(site: DrillLab, tmp_path: Path) -> None:
+    statuses = [200, 429]
+
+    class RateLimited(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            self.wfile.write(b"HTTP/1.0 %d X\r\n\r\n[]" % statuses.pop(0))
+
+    site.prepare("monitoring")
+    with HTTPServer(("127.0.0.1", 0), RateLimited) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        receiver = {"type": "webhook", "url": f"http://127.0.0.1:{server.server_port}/"}
+        options = {"dr_drill_records": str(tmp_path), "dr_drill_mode": "rehearsal", "dr_drill_receiver": receiver}
+        site.drill_playbook(**options).run("--tags", "monitoring")
+        server.shutdown()
+    assert statuses == []
+    assert "HTTP 429" in join_findings(read_newest_record(tmp_path))
+
+
 @pytest.fixture
 def single(site: DrillLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[VaultCluster]:
     """Provide an empty DR cluster of one node, as the host `single`."""
@@ -315,9 +335,10 @@ def test_no_drill_starts_during_another_or_after_tampering(site: DrillLab, tmp_p
             "logs",
             ["dr_drill_logs_fault needs a host and exactly one of"],
         ),
+        ({"dr_drill_logs_primary": {"url": "https://a:b#1@loki"}}, "logs", ["contains a password"]),
         ({}, "nothing", ["No part is selected, or a selected part does not exist"]),
     ],
-    ids=["settings", "missing variable", "fault", "no part"],
+    ids=["settings", "missing variable", "fault", "password", "no part"],
 )
 def test_bad_options_fail(
     site: DrillLab, tmp_path: Path, changed: dict[str, Any], tags: str, expected: list[str]

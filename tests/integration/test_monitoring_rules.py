@@ -198,6 +198,7 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tm
             {"targets": {}, "scrape_options": {"node": {"basic_auth": {"password": SECRET}}}},
             "contains a secret",
         ),
+        "runbook": ({"runbook_url": f"https://wiki:{SECRET}@wiki/"}, "monitoring_rules_runbook_url contains a secret"),
         "probe": (
             {"targets": {"vault-health": {"prod": ["https://a"]}}, "blackbox": ""},
             "need a blackbox_exporter. Set monitoring_rules_blackbox",

@@ -49,7 +49,7 @@ def test_fluent_bit_accepts_every_output_in_both_formats(tmp_path: Path, config_
             "primary": {"type": "loki", "host": "a.example.com", "port": 3100, "labels": {"cluster": "a"}},
             "secondary": {"type": kind, "host": "b.example.com", "port": 443, "user": "u", "token_env": "TOKEN"},
         },
-        "local_file": {"path": "/var/log/fluent-bit-local"},
+        "local_file": {"path": "/var/lib/fluent-bit/local"},
         "queue_max_bytes": 1_000_000,
     }
     file = tmp_path / ("fluent-bit.yaml" if config_format == "yaml" else "fluent-bit.conf")

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from datetime import datetime, timezone
@@ -13,8 +14,13 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_delivery import DeliveryTest
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http, Prometheus
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_listing import list_pages
@@ -37,7 +43,9 @@ def list_entries(pages: int, make_entries: Callable[[], list[Any]]) -> int:
 
     def send(*_arguments: Any, **_options: Any) -> dict[str, Any]:
         number = next(numbers)
-        return {"IsTruncated": number < pages, "NextContinuationToken": str(number), "Contents": make_entries()}
+        token = {"NextContinuationToken": str(number)} if number < pages else {}
+        # botocore also reports False for <IsTruncated>1</IsTruncated>.
+        return {"IsTruncated": False, "Contents": make_entries(), **token}
 
     bucket = Mock(send=send, options={}, invalid_response=lambda _action, _operation, reason: StoreError(reason))
     return sum(len(page["Contents"]) for page in list_pages(bucket, "list_objects_v2", "list"))
@@ -107,3 +115,39 @@ def test_step_ca_listing_has_a_total_limit() -> None:
     session = Mock(request=lambda *_arguments, **_options: Mock(status_code=200, content=page))
     with pytest.raises(CaError, match="more than 64 MiB"):
         StepCa("https://127.0.0.1", session=session).provisioners()
+
+
+def test_s3_listing_follows_a_token_without_the_truncation_flag() -> None:
+    assert list_entries(3, lambda: [{"Key": "a"}]) == 3
+
+
+@pytest.mark.parametrize("status", [403, 429, 503])
+def test_failed_request_does_not_make_all_expressions_equal(status: int) -> None:
+    with pytest.raises(AlertingError, match=f"HTTP {status} for /api/v1/format_query"):
+        Prometheus(lambda *_request: (status, ""), "http://p").format_query("up == 0")
+
+
+def test_alertmanager_cannot_delay_the_delivery_test_with_invented_peers() -> None:
+    status = json.dumps({"cluster": {"name": "z", "peers": [{"name": "a"}] * 1000}})
+    with pytest.raises(AlertingError, match="more than 20 peers"):
+        DeliveryTest(lambda *_request: (200, status), "http://a")
+
+
+def test_search_of_many_fields_has_a_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    fields = {f"f{number}": {"keyword": {"searchable": True}} for number in range(5000)}
+    monkeypatch.setattr(backends, "call_api", lambda *_request: {"hits": {"hits": []}, "fields": fields})
+    monkeypatch.setattr(backends, "time", Mock(monotonic=count().__next__))
+    with pytest.raises(LogsError, match="did not finish the search"):
+        backends.contains_marker(backends.Backend("a", "opensearch", "http://a"), "marker-123", 0)
+
+
+def test_error_page_does_not_reveal_the_token_in_the_path() -> None:
+    with answer(404, b"Cannot GET /hooks/Sesame-0123456789") as url:
+        assert "Sesame" not in Http(f"{url}/hooks/Sesame-0123456789")("GET", "")[1]
+
+
+def test_log_backend_sends_no_token_to_a_plain_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("http_proxy", "http://127.0.0.1:1")
+    monkeypatch.setenv("no_proxy", "")
+    with answer(200, b"{}") as url:
+        assert backends.call_api(backends.Backend("a", "opensearch", url), "GET", "/") == {}

@@ -12,7 +12,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
 import pytest
+import urllib3
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.kubernetes_api import KubernetesApi
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, install
@@ -51,6 +53,10 @@ def query_step_ca(url: str, timeout: float = 10) -> None:
     authority.check_health()
 
 
+def query_kubernetes(url: str) -> None:
+    KubernetesApi(url, urllib3.PoolManager(), lambda: None).request("PUT", "/", dict)
+
+
 def download_from_vault(url: str) -> None:
     with VaultClient(Connection(url, retries=0)).download("sys/storage/raft/snapshot", 10) as chunks:
         list(chunks)
@@ -76,6 +82,7 @@ CLIENTS: dict[str, Callable[[str], object]] = {
     "vault": lambda url: VaultClient(Connection(url, retries=0)).request("GET", "sys/leader"),
     "vault_download": download_from_vault,
     "step_ca": query_step_ca,
+    "kubernetes": query_kubernetes,
     "s3": lambda url: open_bucket(url).send("list_objects_v2", "list"),
     "s3_download": download_from_s3,
 }
@@ -97,6 +104,22 @@ def test_negative_chunk_size_raises_only_the_errors_of_the_client(name: str) -> 
         response = CHUNKED % status + b"-" + b"f" * 30 + b"\r\nxx"
         with serve(lambda peer, response=response: peer.sendall(response)) as url, suppress(CustodesError):
             CLIENTS[name](url)
+
+
+@pytest.mark.parametrize("name", CLIENTS)
+def test_crafted_content_type_raises_only_the_errors_of_the_client(name: str) -> None:
+    response = (
+        b"HTTP/1.1 200 X\r\nContent-Type: multipart/mixed; boundary*=a; boundary*0=b\r\nContent-Length: 0\r\n\r\n"
+    )
+    with serve(lambda peer: peer.sendall(response)) as url, suppress(CustodesError):
+        CLIENTS[name](url)
+
+
+@pytest.mark.parametrize("name", ["vault", "step_ca", "kubernetes"])
+def test_response_that_is_compressed_twice_is_refused(name: str) -> None:
+    response = b"HTTP/1.1 200 X\r\nContent-Encoding: gzip, gzip\r\nContent-Length: 0\r\n\r\n"
+    with serve(lambda peer: peer.sendall(response)) as url, pytest.raises(CustodesError, match="more than once"):
+        CLIENTS[name](url)
 
 
 def test_negative_chunk_size_does_not_bypass_the_size_limit() -> None:

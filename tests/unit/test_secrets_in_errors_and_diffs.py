@@ -12,6 +12,10 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import mask_command
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import (
     Redactor,
@@ -20,9 +24,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.redaction imp
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import Bucket
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import from_response
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import format_errors
 from requests import Response
+from unit.modules.runner import Runner
 from unit.test_secrets_stay_hidden import run
+from unit.vault.fake import FakeVault, errors
 
 STORE = {"type": "s3", "bucket": "bkt", "region": "us-east-1", "access_key": "a", "secret_key": "b", "retries": 0}
 
@@ -143,3 +152,54 @@ def test_vault_error_has_no_credentials_of_a_secrets_engine(text: str) -> None:
     message = str(from_response(response, "GET", "https://vault", "database/creds/a"))
     assert "HTTP 500: cannot connect" in message
     assert "Sesame" not in message
+
+
+def test_every_form_of_a_vault_error_is_redacted_and_short() -> None:
+    response = Response()
+    response.status_code, response.headers["Location"] = 307, "https://user:Sesame@sso/"
+    response._content = json.dumps({"errors": [f"password=Sesame {'x ' * 5000}"]}).encode()
+    error: Any = from_response(response, "GET", "https://vault", "/v1/a")
+    assert "Sesame" not in f"{error} {format_errors(error)}"
+    assert len(format_errors(error)) < 2000
+
+
+def test_login_error_does_not_quote_the_credentials(vault: FakeVault) -> None:
+    vault.on("POST", "auth/approle/login", errors("unknown: Open-Sesame"), 400)
+    with pytest.raises(VaultError, match=r"unknown: \(hidden\)"):
+        auth.authenticate(vault.client(), {"auth_method": "approle", "role_id": "r", "secret_id": "Open-Sesame"}, {})
+
+
+def test_failure_reason_of_a_drill_is_redacted_and_short() -> None:
+    reason = merge({}, result_from_failure({"failed": True, "msg": f"https://a:Sesame@b {'x ' * 50_000}"}))
+    assert "Sesame" not in reason["failure_reason"]
+    assert len(reason["failure_reason"]) < 20_000
+
+
+def test_address_with_credentials_is_refused_before_urllib_quotes_it() -> None:
+    with pytest.raises(AlertingError, match=r"https://\(hidden\)@host for"):
+        Http("https://user:a:Sesame@host")
+
+
+@pytest.mark.parametrize("password", ["a:Sesame", "Sesame\\a", "a@corp.com:Sesame#b"])
+def test_each_part_of_a_url_password_is_hidden(password: str) -> None:
+    assert "Sesame" not in Redactor({"proxies": {"https": f"http://user:{password}@proxy"}}).text("invalid: Sesame")
+
+
+def test_list_in_place_of_a_dictionary_is_not_quoted(capsys: pytest.CaptureFixture[str]) -> None:
+    module = Runner(capsys, "vault_snapshot_store_info")
+    assert "contains a list" in module.fails(stores=[[{**STORE, "secret_key": "Open-Sesame"}]])["msg"]
+    assert "Sesame" not in module.output
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "curl -u :Sesame host",
+        "curl -x user:Sesame@proxy:3128 host",
+        "restic --password=a,Sesame",
+        "keytool -storepass Sesame",
+        'ExecStart="smbclient" "-U" "a%Sesame"',
+    ],
+)
+def test_finding_masks_the_password(line: str) -> None:
+    assert "Sesame" not in mask_command(line)

@@ -9,8 +9,11 @@ import socket
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from unittest import mock
 
 import pytest
+import urllib3
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca import kubernetes_api
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import deadline
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import _check_kms
@@ -54,6 +57,11 @@ def download_from_vault(url: str) -> None:
         list(chunks)
 
 
+def read_from_kubernetes(url: str) -> None:
+    with mock.patch.object(kubernetes_api, "_TIMEOUT", TIMEOUT):
+        kubernetes_api.KubernetesApi(url, urllib3.PoolManager(), lambda: None).request("GET", "/", dict)
+
+
 def make_s3_options(url: str) -> dict[str, object]:
     login = {"region": "test", "access_key": "a", "secret_key": "b"}
     return {"type": "s3", "bucket": "bucket", "endpoint_url": url, "timeout": TIMEOUT, "retries": 0, **login}
@@ -68,7 +76,9 @@ def read_manifest(url: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("send", [read_from_vault, download_from_vault, list_bucket, read_manifest])
+@pytest.mark.parametrize(
+    "send", [read_from_vault, download_from_vault, read_from_kubernetes, list_bucket, read_manifest]
+)
 def test_slow_response_is_an_error(url: str, send: Callable[[str], None]) -> None:
     with pytest.raises(CustodesError, match=r"not complete after 0\.5 seconds|arrived in 0\.5 seconds"):
         send(url)

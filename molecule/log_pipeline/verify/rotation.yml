@@ -53,5 +53,5 @@
       become: false
 
     - name: Check that the line was read through the link of the unit's script
-      ansible.builtin.command: grep -q '{{ __marker.marker }}.*\.rotated\.\|\.rotated\..*{{ __marker.marker }}' /var/log/fluent-bit-local/all.log
+      ansible.builtin.command: grep -q '{{ __marker.marker }}.*\.rotated\.\|\.rotated\..*{{ __marker.marker }}' /var/lib/fluent-bit/local/all.log
       changed_when: false

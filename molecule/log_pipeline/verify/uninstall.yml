@@ -17,7 +17,7 @@
         log_run_name: removed
 
     - name: Count the lines in the local file
-      ansible.builtin.command: wc -l /var/log/fluent-bit-local/all.log
+      ansible.builtin.command: wc -l /var/lib/fluent-bit/local/all.log
       changed_when: false
       register: __before
 
@@ -44,7 +44,7 @@
       changed_when: false
       loop:
         - find /var/lib/fluent-bit/storage -name *.flb -size +0
-        - wc -l /var/log/fluent-bit-local/all.log
+        - wc -l /var/lib/fluent-bit/local/all.log
       register: __remaining_files
 
     - name: Check that the queues and the local file still exist

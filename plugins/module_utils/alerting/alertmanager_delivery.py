@@ -46,9 +46,10 @@ DETAILS = {
     "planned": "A test alert would be sent.",
 }
 
+_MAX_PEERS = 20
 _STATUS = {"config": {"original": str}, "cluster": {"name": str, "status": str, "peers": [{"name": str}]}}
 _ALERTS = [{"receivers": [{"name": str}], "status": {"state": str}}]
-_SAMPLE = re.compile(r"^alertmanager_(notification\w*)_total\{(.*)\} ([\d.e+]+)$", re.MULTILINE)
+_SAMPLE = re.compile(r"^alertmanager_(notification\w*)_total\{(.*)\} (\d{1,20}(?:\.\d+)?(?:e\+\d\d)?)$", re.MULTILINE)
 
 
 class Counts(NamedTuple):
@@ -134,6 +135,8 @@ class DeliveryTest:
             raise AlertingError(f"Cannot test {url}: its cluster is still settling. No alert was sent. Try again.")
         # Each instance waits for the instances before it in the order of their names.
         earlier = [peer for peer in cluster.get("peers") or [] if str(peer.get("name")) < str(cluster.get("name"))]
+        if len(earlier) > _MAX_PEERS:
+            raise AlertingError(f"Cannot test {url}: it reports more than {_MAX_PEERS} peers. No alert was sent.")
         self._delay = peer_timeout * len(earlier)
 
     def plan(self, only: Sequence[str] = (), skip: Sequence[str] = ()) -> list[dict[str, Any]]:

@@ -80,6 +80,12 @@ class Http:
             raise AlertingError(
                 f"{url!r} is not a valid address for {server_name}: use http://HOST:PORT or https://HOST:PORT."
             )
+        # urllib does not send these credentials, and its error would quote a part of the password.
+        if "@" in url.split("/")[2]:
+            raise AlertingError(
+                f"Cannot use {hide_url(url)} for {server_name}: the address contains credentials. Use the options for "
+                "the user name and the password instead."
+            )
         self.url = url.rstrip("/")
         self._timeout = timeout
         self._max_bytes = max_bytes
@@ -115,6 +121,10 @@ class Http:
             ) from error
         # Messages quote only the beginning of a response. A module cannot recognize a token that is cut off there.
         token = self._headers.get("Authorization", "").partition(" ")[2].removeprefix("token=")
+        if status >= 300:
+            # An error page can quote the path, which may contain a token too.
+            path = "".join(self.url.split("/", 3)[3:])
+            text = text.replace(path, HIDDEN) if len(path) >= _MIN_TOKEN_LENGTH else text
         return status, text.replace(token, HIDDEN) if len(token) >= _MIN_TOKEN_LENGTH else text
 
     def _send(self, request: urllib.request.Request) -> Response:
@@ -193,7 +203,12 @@ class Prometheus:
         """
         if query not in self._formatted:
             status, body = self._http("GET", "/api/v1/format_query?" + urlencode({"query": query}))
-            self._formatted[query] = body if status in (200, 400) else ""
+            if status not in (200, 400, 404):
+                raise AlertingError(
+                    f"Cannot compare the rules: {self._url} returned HTTP {status} for /api/v1/format_query. If a "
+                    "proxy is in front of Prometheus, allow this path."
+                )
+            self._formatted[query] = "" if status == 404 else body
         return self._formatted[query]
 
     def check_cluster_labels(self, jobs: Collection[str]) -> None:

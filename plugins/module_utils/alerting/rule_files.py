@@ -118,6 +118,7 @@ class Comparison:
             for path, rules in expected.items()
             if rules
         }
+        self._claimed = {file for files in self._sources.values() for file in files}
 
     def find_problem(self) -> str:
         """Return the first difference as a message, or an empty string."""
@@ -141,10 +142,10 @@ class Comparison:
         }
 
     def _list_unclaimed(self) -> list[str]:
-        return [file for file in self._loaded if not any(file in files for files in self._sources.values())]
+        return [file for file in self._loaded if file not in self._claimed]
 
     def _is_same_file(self, path: str, file: str) -> bool:
-        if file not in self._list_unclaimed():
+        if file in self._claimed or "\0" in file:
             return False
         if os.path.isabs(file) and os.path.realpath(file) == os.path.realpath(path):
             return True

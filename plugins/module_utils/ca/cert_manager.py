@@ -128,6 +128,7 @@ class CertManager:
         outcome.renewed = True
         if self._check_mode:
             return
+        reference = get_field(certificate, "spec", "issuerRef")
         certificate = self._wait_for_issuance(outcome)
         issuing = get_condition(certificate, "Issuing")
         # With server-side apply, cert-manager sets the reason Issued instead of removing the condition.
@@ -137,9 +138,11 @@ class CertManager:
                 "Secret was not changed."
             )
         if problem := self._find_problem(certificate, outcome):
-            # Only the request shows the issuer's answer. The owner of the namespace can modify the Secret.
-            issued = get_field(self._find_request(certificate, outcome, 0), "status", "certificate")
-            if (chain := _decode(issued, "the CertificateRequest")) and not self._verify(chain).chain_valid:
+            # Only a request to this issuer shows its answer. The owner of the namespace can modify the Secret, and can
+            # create a request to another issuer.
+            request = self._find_request(certificate, outcome, 0)
+            chain = _decode(get_field(request, "status", "certificate"), "the CertificateRequest")
+            if chain and get_field(request, "spec", "issuerRef") == reference and not self._verify(chain).chain_valid:
                 self._wrong_issuers[issuer] = f"{outcome.namespace}/{outcome.name}"
             raise CaError(
                 f"cert-manager renewed the certificate and replaced the Secret. {problem} Configure {issuer} to sign "

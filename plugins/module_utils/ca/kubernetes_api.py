@@ -11,13 +11,15 @@ from __future__ import annotations
 
 import json
 import os
+import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from http.client import HTTPException
 from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
-from ..host.untrusted import DataError, join_chunks, load_json, reject_negative_chunks
+from ..host.deadline import finish_in_time
+from ..host.untrusted import DataError, check_encoding, estimate_memory, join_chunks, limit_chunks, load_json
 from .errors import CaError
 
 try:
@@ -29,7 +31,9 @@ else:
 
 _MAX_BYTES = 16 * 1024 * 1024
 _MAX_PAGES = 500
+_MAX_LIST_MIB = 1024
 _TIMEOUT = 30.0
+_RETRY_DELAYS = (0, 2)
 _ADVICE = {
     401: " Check api_key, or the credentials in the kubeconfig.",
     403: " Grant the permissions in the collection's manifests/rbac directory.",
@@ -50,6 +54,10 @@ class KubernetesError(CaError):
     def __init__(self, message: str, status: int = 0) -> None:
         super().__init__(message)
         self.status = status
+
+
+class InvalidResponseError(KubernetesError):
+    """A response exceeds a limit or has a wrong type. In a list, the object of any namespace can cause this."""
 
 
 class KubernetesApi:
@@ -75,7 +83,8 @@ class KubernetesApi:
                 return load_json(data, schema)
         except (urllib3.exceptions.HTTPError, HTTPException, OSError, DataError) as error:
             cause = getattr(error, "reason", None) or error
-            raise KubernetesError(f"{failure}: {cause}. Check the connection options and the API server.") from None
+            kind = InvalidResponseError if isinstance(error, DataError) else KubernetesError
+            raise kind(f"{failure}: {cause}. Check the connection options and the API server.") from None
         message = None
         with suppress(DataError):
             message = load_json(data, {"message": str}).get("message")
@@ -94,8 +103,12 @@ class KubernetesApi:
     def items(self, path: str, schema: Any, **parameters: str) -> Iterator[Any]:
         """Yield the objects of a collection. Raises KubernetesError."""
         query = {"limit": "200", **parameters}
+        size = 0
         for _page in range(_MAX_PAGES):
             page = self.request("GET", f"{path}?{urlencode(query)}", {"items": [schema], "metadata": {"continue": str}})
+            size += estimate_memory(page)
+            if size > _MAX_LIST_MIB * 2**20:
+                raise InvalidResponseError(f"Cannot GET {path} on {self._url}: the list exceeds {_MAX_LIST_MIB} MiB.")
             yield from page.get("items") or []
             query["continue"] = (page.get("metadata") or {}).get("continue") or ""
             if not query["continue"]:
@@ -114,19 +127,26 @@ class KubernetesApi:
             if not (authorization.isascii() and authorization.isprintable()):
                 raise DataError("the token contains an invalid character")
             headers["Authorization"] = authorization
-        retries = urllib3.Retry(
-            2,
-            allowed_methods=["GET"],
-            status_forcelist=[429, 500, 502, 503, 504],
-            backoff_factor=1,
-            raise_on_status=False,
-            respect_retry_after_header=False,
-        )
-        options = {"timeout": _TIMEOUT, "retries": retries, "redirect": False, "preload_content": False}
         data = None if body is None else json.dumps(body).encode()
-        response = self._pool.request(method, self._url + path, headers=headers, body=data, **options)
-        reject_negative_chunks(getattr(response, "_fp", None))
-        return response.status, join_chunks(response.stream(16 * 1024), _MAX_BYTES)
+
+        def send() -> tuple[int, bytes]:
+            # urllib3 must not retry, because it would read the failed response without a limit.
+            options = {"timeout": _TIMEOUT, "retries": False, "redirect": False, "preload_content": False}
+            response = self._pool.request(method, self._url + path, headers=headers, body=data, **options)
+            limit_chunks(getattr(response, "_fp", None))
+            check_encoding(response.headers)
+            content = join_chunks(response.stream(16 * 1024), _MAX_BYTES)
+            # A module cannot recognize a token in a message that is cut off in the middle of that token.
+            token = authorization.partition(" ")[2].encode()
+            return response.status, content.replace(token, b"(hidden)") if token and response.status > 299 else content
+
+        for delay in _RETRY_DELAYS if method == "GET" else ():
+            with suppress(urllib3.exceptions.TimeoutError, urllib3.exceptions.ProtocolError):
+                status, content = finish_in_time(send, _TIMEOUT)
+                if status not in (429, 500, 502, 503, 504):
+                    return status, content
+            time.sleep(delay)
+        return finish_in_time(send, _TIMEOUT)
 
 
 def build_path(*segments: str) -> str:

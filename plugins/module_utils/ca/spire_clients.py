@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
+from ..host.deadline import disconnect_after
 from .certificates import CRYPTOGRAPHY_IMPORT_ERROR, is_signed_by, read_extension, to_pem
 from .errors import CaError
 
@@ -42,7 +43,8 @@ def fetch_svid(address: str) -> str:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
-    with socket.create_connection(split_address(address), _CONNECT_SECONDS) as raw, context.wrap_socket(raw) as tls:
+    raw = socket.create_connection(split_address(address), _CONNECT_SECONDS)
+    with raw, disconnect_after(raw, time.monotonic() + _CONNECT_SECONDS), context.wrap_socket(raw) as tls:
         return to_pem(tls.getpeercert(binary_form=True) or b"", address)
 
 

@@ -19,7 +19,7 @@ from ..tls.errors import TlsError
 from ..tls.roots import Root, reject_expired
 from ..tls.store_files import parse_replaceable, reject_unlisted
 from .errors import CaError
-from .kubernetes_api import KubernetesApi, KubernetesError, build_path, get_condition, get_field
+from .kubernetes_api import InvalidResponseError, KubernetesApi, KubernetesError, build_path, get_condition, get_field
 
 _TRUST_MANAGER = "trust.cert-manager.io/v1alpha1"
 _BUNDLE_LABEL = "trust.cert-manager.io/bundle"
@@ -88,6 +88,9 @@ class TrustBundle:
 
     Args:
         keep_unlisted: keep the certificates that are not in `roots`. Otherwise, such a certificate is an error.
+
+    Attributes:
+        listing_problem: why the ConfigMaps of other namespaces are unknown; empty if they were listed.
     """
 
     def __init__(
@@ -108,6 +111,7 @@ class TrustBundle:
         self._keep_unlisted = keep_unlisted
         self._clock = clock
         self._sleep = sleep
+        self.listing_problem = ""
 
     def plan(self) -> Plan:
         """Return the pending changes without applying them."""
@@ -225,6 +229,11 @@ class TrustBundle:
         selector, same_key = {"matchLabels": self._destination.selector}, get_field(target, "configMap", "key") == key
         owned = [one for one in configmaps if get_field(configmaps[one], "metadata", "labels", _BUNDLE_LABEL)]
         changed = bool(bundle) and not (same_key and target.get("namespaceSelector") == selector)
+        if changed and self.listing_problem:
+            raise CaError(
+                f"Cannot change the key or the selector of the Bundle {name} without a list of its ConfigMaps. Nothing "
+                f"was changed. {self.listing_problem}"
+            )
         if changed and (losing := [one for one in owned if not same_key or one not in plan.namespaces]):
             raise CaError(
                 f"Cannot change the key or the selector of the Bundle {name}: trust-manager would remove the current "
@@ -281,7 +290,12 @@ class TrustBundle:
         # RBAC allows this request for a rule with resourceNames.
         name = f"metadata.name={self._destination.name}"
         found = self._api.items("/api/v1/configmaps", _SCHEMA, fieldSelector=name, limit=_PAGE_SIZE)
-        return {get_field(configmap, "metadata", "namespace"): configmap for configmap in found}
+        try:
+            return {get_field(configmap, "metadata", "namespace"): configmap for configmap in found}
+        except InvalidResponseError as error:
+            # Any namespace can create such a ConfigMap, and must not be able to block the others.
+            self.listing_problem = str(error)
+        return {one: self._api.find(self._configmap_path(one), _SCHEMA) for one in self._select_namespaces()}
 
     def _was_selected(self, configmap: Any) -> bool:
         return bool(get_field(configmap, "metadata", "annotations", _SELECTOR_ANNOTATION) == self._selector)

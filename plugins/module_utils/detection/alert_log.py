@@ -110,7 +110,7 @@ def _translate_os_errors(path: str) -> Iterator[None]:
         yield
     except OSError as error:
         raise DetectionError(
-            f"Cannot write {path}: {explain(error)}. No event is lost: the next run tries again. Free disk space, "
+            f"Cannot write {path}: {explain(error)}. The next run retries up to 10,000 events. Free disk space, "
             "or make the file writable."
         ) from error
 

@@ -21,14 +21,16 @@ _CONFIDENTIAL = (
     r"(?:pass(?!ive|enger|through|-through)|pwd|secret|token|credential|api[_-]?key|access[_-]?key|"
     r"private[_-]?key|authori[sz]ation)"
 )
-_VALUE = r"""["']?(?:(?:bearer|basic|token)\s{1,3})?[^\s&;"',]+"""
+_VALUE = r"""["']?(?:(?:bearer|basic|token)\s{1,3})?[^\s&;"']+"""
 # Every repetition has a limit, so that malicious input cannot make the search slow.
 # The patterns are compiled on demand, because most hosts never need them.
 _OPTION = rf"(?i)-{{1,2}}(?:[\w.-]{{0,40}}{_CONFIDENTIAL}[\w.-]{{0,40}}|(?:[\w-]{{0,40}}-)?(?:pass|auth|key)|p)"
 _SECRET_ASSIGNMENT = rf"""(?i)({_CONFIDENTIAL}[\w.-]{{0,40}}["']?\s{{0,3}}[=:]\s{{0,3}}){_VALUE}"""
-_SECRET_AFTER_OPTION = rf"(?i)(-{_CONFIDENTIAL}[\w.-]{{0,40}}\s{{1,3}}|(?<!\S)--?pass[=:\s]){_VALUE}"
+_SECRET_AFTER_OPTION = (
+    rf"(?i)(-(?:store|key)?{_CONFIDENTIAL}[\w.-]{{0,40}}(?:\" \"|\s{{1,3}})|(?<!\S)--?pass[=:\s]){_VALUE}"
+)
 # Matches USER:PASSWORD after "curl -u" and similar options. A value such as 1000:1000 is UID:GID and is not masked.
-_USER = r"((?<!\S)(?:-u|-U|--user|--proxy-user)[\s=]?[^\s:=@/]{1,100}[:%])(?!\d+(?:\s|$))[^\s\"']+"
+_USER = r"((?<![^\s\"])(?:-u|-U|--user|--proxy-user)(?:\" \"|[\s=])?[^\s:=@/]{0,100}[:%])(?!\d+(?:\s|$))[^\s\"']+"
 _USER_OPTIONS = ("-u", "-U", "--user", "--proxy-user")
 _ATTACHED_VALUE = r"((?<!\S)-p)(?!(?:ools?|orts?|id|idfile|ath|refix|rofile|ass)\b)[^\s=/-][^\s]*"
 _URL_CREDENTIALS = r"(?i)\b([a-z][\w+.-]{0,30}://[^\s/@:]*):[^\s/@]+@"

@@ -39,7 +39,7 @@ from .slots import Slots
 FORMAT_VERSION = 1
 MAX_STATE_BYTES = 256 * 1024 * 1024
 MAX_PENDING = 10_000
-"""Maximum number of events queued while the log is unwritable. At this limit, new findings are deferred."""
+"""Maximum number of events queued while the log is unwritable. Beyond it, old events are dropped."""
 MAX_DAMAGED_COPIES = 5
 """Maximum number of damaged files to keep."""
 
@@ -157,11 +157,7 @@ class ScanState:
             now: seconds since the epoch. May be earlier than in the last scan.
             host: this host's name, for the receivers of the events.
             reminder_seconds: interval between reports of an open finding. A higher severity is reported immediately.
-
-        While MAX_PENDING events are queued for the log, nothing is recorded or returned. A later run catches up.
         """
-        if len(self.pending) >= MAX_PENDING:
-            return []
         timestamp = int(now)
         self.scan_count += 1
         findings, scan_complete = self._collect_findings(scans)
@@ -181,6 +177,10 @@ class ScanState:
             if entry.state != "ongoing":
                 events.append(_make_event(entry.state, entry, timestamp, host))
         self._normalize_open_findings(findings, timestamp)
+        if (excess := len(self.pending) + len(events) - MAX_PENDING) > 0:
+            # A user can cause any number of events. They must not displace root's, or stop new ones for the webhooks.
+            dropped = set(map(id, sorted(self.pending, key=lambda event: "user_id" not in event)[:excess]))
+            self.pending = [event for event in self.pending if id(event) not in dropped]
         self.pending += events
         return events
 

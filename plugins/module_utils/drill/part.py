@@ -10,12 +10,14 @@ from datetime import datetime
 from typing import Any, Optional
 
 from ..command_output import hide_in_output
-from ..text import escape_line
+from ..redaction import Redactor
+from ..text import escape_line, shorten_output
 from .times import format_timestamp
 
 Result = dict[str, Any]
 """The result of a drill part so far, in the format that `Drill.finish_part` expects."""
 
+_MAX_REASON_LENGTH = 10_000
 _EARLY_ROLLBACK_MESSAGES = {
     "timer": "The rollback timer rolled the fault back before the part was finished. The measured value is invalid.",
     "other": (
@@ -51,7 +53,9 @@ def merge(result: Result, updates: Mapping[str, Any]) -> Result:
     for name, value in updates.items():
         if name == "failure_reason" and value:
             existing = result.get(name, "")
-            merged[name] = value if existing in value else existing if value in existing else f"{existing} {value}"
+            reason = value if existing in value else existing if value in existing else f"{existing} {value}"
+            # The reason becomes a finding, which every later record repeats while it is open.
+            merged[name] = reason if len(reason) <= _MAX_REASON_LENGTH else shorten_output(reason, _MAX_REASON_LENGTH)
         elif isinstance(value, list):
             merged[name] = [*result.get(name, []), *value]
         elif name == "measurements":
@@ -77,8 +81,8 @@ def result_from_failure(task: Mapping[str, Any]) -> Result:
     """Return the failure reason from the result of a failed task. The task may have used a loop."""
     failed_items = [item for item in task.get("results", [task]) if item.get("failed")]
     texts = dict.fromkeys(
-        # No module has redacted the error output of a command, and a record cannot be changed later.
-        hide_in_output(str(item[key])) if key == "stderr" else str(item[key])
+        # No module has redacted the output of a command or an error of Ansible, and a record cannot be changed later.
+        hide_in_output(str(item[key])) if key == "stderr" else Redactor(None).text(str(item[key]))
         for key in ("msg", "problem", "stderr")
         for item in failed_items
         if item.get(key)

@@ -8,13 +8,15 @@ from __future__ import annotations
 import re
 import ssl
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import as_completed
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..alerting.alerts import MAX_ALERT_LIST_BYTES, Alertmanager, filter_by_labels
 from ..alerting.errors import AlertingError
 from ..alerting.prometheus import Http
+from ..host.deadline import start_in_thread
 from ..redaction import hide_url
 from ..text import escape_line
 from .errors import DrillError, StoppedError
@@ -66,43 +68,39 @@ class StopCondition:
         self._expected = [_compile(entry) for entry in options["expected_alerts"]]
         self._on_target = [_compile(entry) for entry in options["target_alerts"]]
         self._alertmanagers = _connect(options)
-        self._earlier: set[_LabelSet] = set()
+        self._earlier: dict[Alertmanager, set[_LabelSet]] = {one: set() for one in self._alertmanagers}
         self._answered_at = clock()
 
     def check_reachable(self) -> None:
         """Remember the alerts that fire before the fault. Raises DrillError if no Alertmanager responds."""
         try:
-            self._earlier = self._list_unexpected(inhibited=True)
+            answers = dict(self._ask_each(lambda one: self._list_unexpected(one, inhibited=True)))
         except AlertingError as error:
             raise DrillError(
                 f"Nothing was injected: this host must query Alertmanager during the fault, but cannot. {error}"
             ) from None
+        # An instance that responded keeps its own list, so that no other instance can hide its alerts.
+        self._earlier = {one: answers.get(one, set().union(*answers.values())) for one in self._alertmanagers}
 
     def start(self) -> None:
         """Raise StoppedError if an unexpected alert fires already, and DrillError if no Alertmanager responds."""
         self.check_reachable()
         try:
-            firing = self._list_unexpected(inhibited=False)
+            answers = dict(self._ask_each(lambda one: self._list_unexpected(one, inhibited=False)))
         except AlertingError as error:
             raise DrillError(f"Nothing was injected: {error}") from None
-        if firing:
+        if firing := set().union(*answers.values()):
             raise StoppedError(f"Nothing was injected: {_describe(firing)}.")
 
     def poll(self) -> str:
         """Return the reason to end the fault, or an empty string."""
         try:
-            current = self._list_unexpected(inhibited=True)
-            self._earlier &= current
-            # The fault's own alerts may inhibit a real one, so a new alert counts even if it is inhibited.
-            firing = current - self._earlier
-            if self._earlier and not firing:
-                firing = self._list_unexpected(inhibited=False)
+            return next((_describe(firing) for _one, firing in self._ask_each(self._list_new) if firing), "")
         except AlertingError as error:
             limit = self._options["unreachable_after"]
             if self._clock() - self._answered_at < limit:
                 return ""
             return f"no Alertmanager has responded for {limit:g} s: {str(error).rstrip('.?'):.1000}"
-        return _describe(firing) if firing else ""
 
     def is_expected(self, labels: Labels) -> bool:
         """Return whether the fault declares the alert with these labels."""
@@ -126,19 +124,32 @@ class StopCondition:
         is_own_pod = "pod" not in labels or re.fullmatch(pod, labels["pod"]) is not None
         return labels["namespace"] == self._kubernetes["namespace"] and is_own_pod
 
-    def _list_unexpected(self, *, inhibited: bool) -> set[_LabelSet]:
-        alerts, problems = [], []
-        for alertmanager in self._alertmanagers:
+    def _ask_each(
+        self, query: Callable[[Alertmanager], set[_LabelSet]]
+    ) -> Iterator[tuple[Alertmanager, set[_LabelSet]]]:
+        """Yield each instance with its result, the fastest first. Raises AlertingError if every query fails."""
+        queries, problems = {start_in_thread(query, one): one for one in self._alertmanagers}, []
+        for done in as_completed(queries):
             try:
-                alerts += alertmanager.list_active_alerts(inhibited=inhibited)
+                yield queries[done], done.result()
             except AlertingError as error:
                 problems.append(str(error))
-        if len(problems) == len(self._alertmanagers):
+        if len(problems) == len(queries):
             raise AlertingError(" ".join(problems))
         self._answered_at = self._clock()
+
+    def _list_new(self, alertmanager: Alertmanager) -> set[_LabelSet]:
+        current = self._list_unexpected(alertmanager, inhibited=True)
+        earlier = self._earlier[alertmanager]
+        earlier &= current
+        # The fault's own alerts may inhibit a real one, so a new alert counts even if it is inhibited.
+        firing = current - earlier
+        return self._list_unexpected(alertmanager, inhibited=False) if earlier and not firing else firing
+
+    def _list_unexpected(self, alertmanager: Alertmanager, *, inhibited: bool) -> set[_LabelSet]:
         wanted = {name: str(value) for name, value in self._options["labels"].items()}
-        found = (alert["labels"] for alert in filter_by_labels(alerts, wanted))
-        return {frozenset(labels.items()) for labels in found if not self.is_expected(labels)}
+        alerts = filter_by_labels(alertmanager.list_active_alerts(inhibited=inhibited), wanted)
+        return {frozenset(alert["labels"].items()) for alert in alerts if not self.is_expected(alert["labels"])}
 
 
 def _connect(options: Mapping[str, Any]) -> Sequence[Alertmanager]:

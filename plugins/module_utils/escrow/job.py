@@ -5,20 +5,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
 from ..errors import CustodesError
 from ..host.files import FileError, new_file
 from ..snapshot.archive import verify_file
-from ..snapshot.catalog import Copy, affects_one_item
+from ..snapshot.catalog import Copy, has_responded, isolate_store
 from ..snapshot.description import describe
 from ..snapshot.download import file_name
 from ..snapshot.errors import SnapshotError
 from ..snapshot.manifest import Origin, known_seal_type
+from ..snapshot.names import time_in_name
 from ..snapshot.stores.base import Store, StoredSnapshot
 from ..snapshot.verification import verify_copy
 from ..vault.config_changes import read_stanzas
@@ -90,7 +92,7 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
         The result of the module.
 
     Raises:
-        EscrowError, VaultError, SnapshotError, FileError: No new escrow snapshot was stored.
+        EscrowError, VaultError, SnapshotError, FileError: At least one store has no verified escrow snapshot.
     """
     if not request.stores:
         raise EscrowError(
@@ -115,20 +117,37 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
     result: dict[str, Any] = {
         "isolation_warning": isolation.format_isolation_warning(request.must_not_reach, source["key_counts"])
     }
-    existing_manifests = {store.label: _find_existing(store, source["sha256"]) for store in request.stores}
-    missing = [store for store in request.stores if existing_manifests[store.label] is None]
-    result["stores"] = list(existing_manifests)
-    verified: set[str] = set()
+    result["stores"] = [store.label for store in request.stores]
+    missing: list[Store] = []
+    failures: list[CustodesError] = []
+    verified: set[tuple[str, Optional[int]]] = set()
     for store in request.stores:
-        manifest = existing_manifests[store.label]
-        if manifest is not None:
+        with _collect_failure(store, failures):
+            manifest = _find_existing(store, source["sha256"])
+            if manifest is None:
+                missing.append(store)
+                continue
             result.update(name=manifest["name"], manifest=manifest)
-            if not check_mode and manifest["sha256"] not in verified:
+            if not check_mode and (manifest["sha256"], manifest.get("index")) not in verified:
                 result.update(_verify_existing(request, environ, store, manifest, source["index"]))
-                verified.add(manifest["sha256"])
+                verified.add((manifest["sha256"], manifest.get("index")))
     if missing and not check_mode:
-        result.update(_create(request, environ, source, missing))
+        result.update(_create(request, environ, source, missing, failures))
+    if failures:
+        has_copies = len(failures) < len(request.stores) and not check_mode
+        failures[0].args = (" ".join(map(str, failures)) + (" The other stores have a verified copy." * has_copies),)
+        raise failures[0]
     return {**result, "changed": bool(missing)}
+
+
+@contextmanager
+def _collect_failure(store: Store, failures: list[CustodesError]) -> Iterator[None]:
+    """Add the error of one store to `failures`, so that the other stores still get their copy."""
+    try:
+        with isolate_store(store):
+            yield
+    except CustodesError as error:
+        failures.append(error)
 
 
 def _check_audit_stanzas(source: Mapping[str, Any], extra_config: str) -> None:
@@ -147,7 +166,11 @@ def _check_audit_stanzas(source: Mapping[str, Any], extra_config: str) -> None:
 
 
 def _create(
-    request: Request, environ: Mapping[str, str], source: Mapping[str, Any], stores: Sequence[Store]
+    request: Request,
+    environ: Mapping[str, str],
+    source: Mapping[str, Any],
+    stores: Sequence[Store],
+    failures: list[CustodesError],
 ) -> dict[str, Any]:
     steps = Steps()
     with temporary_directory(request.work_directory) as directory:
@@ -167,18 +190,20 @@ def _create(
             secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
         with steps.step("Store the escrow snapshot and verify every copy"):
             # The name and taken_at come from the source snapshot, because the escrow snapshot has no newer data.
-            taken_at = datetime.fromisoformat(source["taken_at"])
+            recorded = datetime.fromisoformat(source["taken_at"]).astimezone(timezone.utc)
+            taken_at = min(recorded, time_in_name(request.source.name) or recorded)
             manifest = {
                 **manifest,
                 # The name must differ from the source name, because `_store` deletes an unverified file of this name.
                 "name": file_name(Origin(f"{manifest['cluster_name'] or 'vault'}-escrow"), taken_at),
-                "taken_at": source["taken_at"],
+                "taken_at": taken_at.isoformat(timespec="seconds"),
                 "node": None,
                 "escrow_of": {name: source[name] for name in ("sha256", "index")},
             }
             for store in stores:
-                for warning in _store(escrow_file, store, manifest):
-                    request.warn(warning)
+                with _collect_failure(store, failures):
+                    for warning in _store(escrow_file, store, manifest):
+                        request.warn(warning)
     return {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.completed}
 
 
@@ -196,6 +221,8 @@ def _verify_existing(
             # The key shares also unseal an older escrow snapshot whose manifest was edited to name this source.
             if (index := verify_file(copy).index) < source_index:
                 raise EscrowError(f"its Raft index is {index}, but the source snapshot has {source_index}")
+            if manifest.get("index") not in (None, index):
+                raise EscrowError(f"its Raft index is {index}, but its manifest has {manifest['index']}")
             with request.create_node(directory / "shamir", shamir_node_environment(environ)) as node:
                 secrets = verify_escrow(node, copy, request.shares, request.canaries, request.timeout, steps)
         except CustodesError as error:
@@ -230,7 +257,7 @@ def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
         try:
             manifest = (Copy(store, entry).manifest() if entry.has_manifest else None) or {}
         except FileError as error:
-            if not affects_one_item(error):
+            if not has_responded(error):
                 raise
             # The damaged manifest of another snapshot must not prevent an escrow snapshot.
             return None
@@ -243,6 +270,11 @@ def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
                 f"{manifest['name']} in {store.label} is not an escrow snapshot, although its manifest says so. It is "
                 "a copy of the source snapshot, and only the KMS can unseal it. Nothing was changed. Find out who "
                 "wrote that manifest, move both files aside, and run this again."
+            )
+        if manifest.get("flagged"):
+            raise FileError(
+                f"A recovery would skip the escrow snapshot {manifest['name']} in {store.label}. It is flagged: "
+                f"{manifest['flagged']}. Find out who changed its manifest, move both files aside, and run this again."
             )
         try:
             verify_copy(store, manifest["name"], manifest["sha256"], read_back=True)

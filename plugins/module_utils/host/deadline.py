@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 if TYPE_CHECKING:
     import socket
+    from concurrent.futures import Future
 
 TIMEOUTS_PER_REQUEST = 5
 """Total time for a request, as a multiple of the timeout of each step, such as connecting or reading."""
@@ -101,6 +102,22 @@ def finish_in_time(request: Callable[[], _T], timeout: float) -> _T:
     if not results:
         raise SlowResponseError(f"the response was not complete after {seconds:g} seconds")
     return results[0]
+
+
+def start_in_thread(function: Callable[..., _T], *arguments: Any) -> Future[_T]:
+    """Call a function in a daemon thread. Python would wait for the threads of a ThreadPoolExecutor before it exits."""
+    from concurrent.futures import Future  # noqa: PLC0415 - a host scan does not need it
+
+    future: Future[_T] = Future()
+
+    def run() -> None:
+        try:
+            future.set_result(function(*arguments))
+        except BaseException as error:  # noqa: BLE001 - the future raises it
+            future.set_exception(error)
+
+    threading.Thread(target=run, daemon=True).start()
+    return future
 
 
 def run_within(step: Callable[[], None], seconds: float | None) -> str | None:

@@ -25,6 +25,7 @@ MAX_DIGITS = 300
 MAX_TIME = 2**37
 """Upper limit of Unix times, in the year 6325. Date arithmetic with a smaller time does not overflow."""
 
+_MAX_LINE_BYTES = 64 * 1024
 _TYPE_NAMES = {
     dict: "an object",
     list: "a list",
@@ -149,11 +150,12 @@ def estimate_memory(value: object) -> int:
     return size + sum(map(estimate_memory, value)) if isinstance(value, list) else size
 
 
-def reject_negative_chunks(response: Any) -> None:
-    """Make an `http.client.HTTPResponse` raise HTTPException for a chunk with a negative size.
+def limit_chunks(response: Any) -> None:
+    """Make an `http.client.HTTPResponse` reject a chunk with a negative size, and limit the lines between chunks.
 
     http.client and urllib3 pass the size to ``read()`` unchecked. With -1, they read without any limit. Other negative
     sizes raise ValueError or OverflowError. Neither library has an option for this, but both call ``_safe_read``.
+    urllib3 1.26, the last version for Python 3.9, also reads the line with the size without a limit.
     """
     if not getattr(response, "chunked", False):
         return
@@ -167,11 +169,20 @@ def reject_negative_chunks(response: Any) -> None:
         return read(size)
 
     response._safe_read = read_checked  # noqa: SLF001 - see above
+    if stream := response.fp:
+        read_line = stream.readline
+        stream.readline = lambda size=_MAX_LINE_BYTES: read_line(size)
+
+
+def check_encoding(headers: Any) -> None:
+    """Raise DataError for a response that is compressed more than once. urllib3 1.26 would expand it without limit."""
+    if "," in headers.get("Content-Encoding", ""):
+        raise DataError("it is compressed more than once")
 
 
 def read_response(response: Any, max_bytes: int) -> bytes:
     """Return at most `max_bytes` bytes of the body of an `http.client.HTTPResponse`. Raises OSError, HTTPException."""
-    reject_negative_chunks(response)
+    limit_chunks(response)
     data = bytearray()
     # Read in small pieces. One large read needs about 90 bytes of memory per HTTP chunk, even for one-byte chunks.
     while len(data) < max_bytes and (part := response.read(min(8192, max_bytes - len(data)))):
@@ -187,7 +198,8 @@ def limit_response(max_bytes: int) -> dict[str, Any]:
     """
 
     def read_body(response: Any, stream: bool = False, **_options: Any) -> None:
-        reject_negative_chunks(getattr(response.raw, "_fp", None))
+        limit_chunks(getattr(response.raw, "_fp", None))
+        check_encoding(response.headers)
         if not stream or response.status_code >= 300:
             with response:
                 response._content = join_chunks(response.iter_content(16 * 1024), max_bytes)  # noqa: SLF001 - no setter

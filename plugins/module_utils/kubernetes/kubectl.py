@@ -145,7 +145,8 @@ class PortForward:
         # HTTP libraries do not report when they no longer need a connection. They reconnect if it is closed.
         if len(self._running) > MAX_PORT_FORWARDS:
             self._running.popleft().__exit__(None, None, None)
-        listening = r"Forwarding from 127\.0\.0\.1:(\d+) .*\n"
+        # kubectl also prints the warnings of the API server, which must not choose the port.
+        listening = r"(?m)^Forwarding from 127\.0\.0\.1:(\d+) .*\n"
         output = self._read_until(listening, REQUEST_TIMEOUT)
         if not (match := re.search(listening, output)):
             raise kubectl.make_error(self._arguments, output or f"no result within {REQUEST_TIMEOUT:g} s")

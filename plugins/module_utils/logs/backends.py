@@ -27,9 +27,10 @@ from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
 from ..host.ca_file import create_tls_context
-from ..host.deadline import finish_in_time
+from ..host.deadline import TIMEOUTS_PER_REQUEST, finish_in_time
 from ..host.input_files import open_input
 from ..host.untrusted import DataError, check_types, check_value_count, load_json, read_response
+from ..redaction import Redactor
 from .errors import HttpError, LogsError
 from .marker import is_marker_line
 from .search_queries import MAX_HITS, find_candidates
@@ -236,8 +237,13 @@ def _search_loki(backend: Backend, marker: str, since: float) -> bool:
 
 def _search_elasticsearch(backend: Backend, marker: str, since: float) -> bool:
     index = urllib.parse.quote(backend.query or "_all", safe="*,-_")
+    seconds = TIMEOUTS_PER_REQUEST * backend.timeout
+    deadline = time.monotonic() + seconds
 
     def request(path: str, body: Any) -> Any:
+        # The server chooses the number of fields, and therefore the number of requests.
+        if time.monotonic() > deadline:
+            raise LogsError(f"{_describe_backend(backend)} did not finish the search of all fields in {seconds:g} s.")
         return call_api(backend, "GET" if body is None else "POST", f"/{index}/{path}", body)
 
     with suppress(KeyError, TypeError, DataError):
@@ -323,13 +329,15 @@ def call_api(backend: Backend, method: str, path: str, body: Any = None) -> Any:
         raise
 
 
-def _read_reason(error: urllib.error.HTTPError, timeout: float) -> str:
+def _read_reason(error: urllib.error.HTTPError, backend: Backend) -> str:
     with suppress(OSError, http.client.HTTPException, ValueError, LookupError, TypeError):
-        cause = load_json(finish_in_time(lambda: read_response(error.fp, 65536), timeout))["error"]
+        cause = load_json(finish_in_time(lambda: read_response(error.fp, 65536), backend.timeout))["error"]
         # The innermost cause is the most specific one.
         while isinstance(cause, dict) and cause.get("caused_by"):
             cause = cause["caused_by"]
-        return f"{cause if isinstance(cause, str) else cause['reason']!s:.300}".rstrip(".")
+        # Hide the credentials first. A module cannot recognize them after they are cut.
+        redactor = Redactor({"token": backend.token, "password": backend.password})
+        return redactor.text(str(cause if isinstance(cause, str) else cause["reason"]))[:300].rstrip(".")
     return ""
 
 
@@ -355,7 +363,10 @@ def _fetch(backend: Backend, address: str, body: Any = None, method: Optional[st
     if data is not None:
         headers["Content-Type"] = "application/json"
     request = urllib.request.Request(address, data, headers, method=method)  # noqa: S310 - the scheme was checked
-    opener = urllib.request.build_opener(_NoRedirect, urllib.request.HTTPSHandler(context=_create_tls_context(backend)))
+    # The proxy in http_proxy would see the credentials.
+    proxy = urllib.request.ProxyHandler(None if address.startswith("https:") else {})
+    tls = urllib.request.HTTPSHandler(context=_create_tls_context(backend))
+    opener = urllib.request.build_opener(_NoRedirect, proxy, tls)
 
     def send() -> bytes:
         with opener.open(request, timeout=backend.timeout) as response:
@@ -368,7 +379,7 @@ def _fetch(backend: Backend, address: str, body: Any = None, method: Optional[st
         if error.code == 429 or error.code >= 500:
             hint = "It is reachable, but temporarily unavailable."
         failure = HttpError(f"{_describe_backend(backend)} returned HTTP {error.code}. {hint}")
-        failure.status, failure.reason = error.code, _read_reason(error, backend.timeout) if method else ""
+        failure.status, failure.reason = error.code, _read_reason(error, backend) if method else ""
         raise failure from error
     except (OSError, http.client.HTTPException, ValueError) as error:
         reason = getattr(error, "reason", None) or str(error) or error.__class__.__name__

@@ -19,6 +19,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Optional
 
 from ..host.ca_file import create_tls_context
+from ..host.input_files import open_input
 from .errors import LogsError
 from .formats import Section
 from .lua import build_lua_filter
@@ -240,6 +241,8 @@ def _check_files(section: Section, root: str) -> Iterator[str]:
     names = [str(section[name]) for name in ("tls.crt_file", "tls.key_file", "tls.ca_file") if name in section]
     certificate, key, *authority = (os.path.join(root, name.lstrip("/")) for name in names)
     try:
+        for file in (certificate, key):
+            os.close(open_input(file))
         # Without a password, OpenSSL would prompt for the password of an encrypted key.
         ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(certificate, key, password="")
         for file in authority:

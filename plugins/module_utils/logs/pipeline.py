@@ -20,7 +20,7 @@ from .inputs import UNIT
 from .install import UNITS_DIRECTORY, Change, CommandRunner, File, Installation, environment_file, metrics_ready
 from .outputs import PRIMARY, SECONDARY
 
-LOCAL_DIRECTORY = "/var/log/fluent-bit-local"
+LOCAL_DIRECTORY = "/var/lib/fluent-bit/local"
 _OPTIONS = {
     "input": {"type", "path", "exclude", "read_from_tail", *listeners.OPTIONS},
     "output": {

@@ -17,6 +17,7 @@ import glob
 import os
 import re
 import shlex
+from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
@@ -276,6 +277,12 @@ def _list_files(pattern: str) -> list[str]:
     return []
 
 
+def _filter_sorted(files: Sequence[str], pattern: str) -> list[str]:
+    prefix = _MAGIC.split(pattern)[0]
+    same_prefix = files[bisect_left(files, prefix) : bisect_left(files, prefix + chr(0x10FFFF))]
+    return [file for file in same_prefix if _matches_glob(file, pattern)]
+
+
 def _list_rotated(rule: logrotate.Rule, paths: Sequence[_Path], warnings: list[str]) -> list[str]:
     """Return patterns for the rotated copies of the files that an input reads."""
     source = _resolve(rule.pattern)
@@ -292,8 +299,11 @@ def _list_rotated(rule: logrotate.Rule, paths: Sequence[_Path], warnings: list[s
         for file in files
         if not _MAGIC.search(file) and any(path.reads(file) for path in paths)
     }
-    copies = {copy for found in names.values() for name in found for copy in _list_files(name)}
-    has_strangers = any(file not in copies for pattern in patterns for file in _list_files(pattern))
+    # List the directory only once. Its owner can create any number of files.
+    rotated = {file for pattern in patterns for file in _list_files(pattern)}
+    candidates = sorted({*files, *rotated})
+    copies = {copy for found in names.values() for name in found for copy in _filter_sorted(candidates, name)}
+    has_strangers = not rotated <= copies
     reaches_deeper = any(
         path.real.count("/") > pattern.count("/") and overlap(pattern, path.real)
         for pattern in patterns

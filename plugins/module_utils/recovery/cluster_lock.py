@@ -23,10 +23,12 @@ from ..schema import sanitize
 from ..snapshot.catalog import isolate_store
 from ..snapshot.stores import open_store
 from ..snapshot.stores.base import LOCK, MANIFEST_SUFFIX, Store
+from ..text import escape_line
 from .errors import RecoveryError
 
 EXPIRES_AFTER = timedelta(hours=24)
 """Lifetime of a lock in the snapshot store. An older lock belongs to a previous incident."""
+_ADVICE = "This recovery continues. Make sure that no other operator starts a second recovery."
 
 
 def lock_cluster(
@@ -75,7 +77,10 @@ def lock_cluster(
         elif store:
             opened = open_store(store)
             with isolate_store(opened):
-                lock_store(opened, holder, nodes, force_unlock, datetime.now(timezone.utc), writes=writes)
+                unread = lock_store(opened, holder, nodes, force_unlock, datetime.now(timezone.utc), writes=writes)
+            if unread:
+                warning = f"Cannot read a lock in the store: {unread} Another recovery may be running. {_ADVICE}"
+                return {"store": writes, "warnings": [warning]}
             return {"store": writes}
     except FileError as error:
         reasons.append(str(error))
@@ -83,31 +88,33 @@ def lock_cluster(
         return {"store": False}
     source = "A controller without SSH access to the nodes" if nodes_locked else "Another controller"
     explanation = "; ".join(reason.rstrip(".") for reason in reasons)
-    advice = "This recovery continues. Make sure that no other operator starts a second recovery."
     return {
         "store": False,
-        "warnings": [f"The lock is incomplete: {explanation}. {source} could still start a recovery. {advice}"],
+        "warnings": [f"The lock is incomplete: {explanation}. {source} could still start a recovery. {_ADVICE}"],
     }
 
 
 def lock_store(
     store: Store, holder: Mapping[str, Any], nodes: Sequence[str], force_unlock: str, now: datetime, *, writes: bool
-) -> None:
+) -> str:
     """Lock a cluster in its snapshot store. A recovery of other nodes does not conflict.
+
+    Returns:
+        The error of the first lock that cannot be read, or an empty string.
 
     Raises:
         RecoveryError: another recovery holds a lock.
         FileError: the store cannot be read, or the credentials have no write access.
     """
     # Read before writing too, so that credentials without write access still see the lock of another recovery.
-    _refuse_if_locked(store, holder, nodes, force_unlock, now)
+    unread = _refuse_if_locked(store, holder, nodes, force_unlock, now)
     if not writes:
-        return
+        return unread
     if force_unlock and LOCK.format(force_unlock) in store.list_locks():
         unlock_store(store, {"id": force_unlock})
     store.write_manifest(_get_lock_name(holder), {**holder, "nodes": list(nodes)})
     try:
-        _refuse_if_locked(store, holder, nodes, force_unlock, now)
+        return _refuse_if_locked(store, holder, nodes, force_unlock, now)
     except RecoveryError:
         unlock_store(store, holder)
         raise
@@ -115,16 +122,22 @@ def lock_store(
 
 def _refuse_if_locked(
     store: Store, holder: Mapping[str, Any], nodes: Sequence[str], force_unlock: str, now: datetime
-) -> None:
+) -> str:
+    unread = ""
     for name in store.list_locks():
-        # Ignore invalid lock files. Anyone with the backup credentials can write one, and it must not block a recovery.
-        with suppress(FileError, LookupError, TypeError, ValueError):
+        try:
             other = store.read_manifest(name) or {}
+        except FileError as error:
+            unread = unread or escape_line(error)
+            continue
+        # Ignore invalid lock files. Anyone with the backup credentials can write one, and it must not block a recovery.
+        with suppress(LookupError, TypeError, ValueError):
             valid = name == _get_lock_name(other) and abs(now - datetime.fromisoformat(other["since"])) < EXPIRES_AFTER
             # Ignore a lock without a usable ID, because the operator could not remove it with force_unlock.
             valid = valid and _is_lock_id(other["id"])
             if valid and other["id"] not in (holder["id"], force_unlock) and set(nodes) & set(other["nodes"]):
                 raise _make_locked_error(other, f"{store.label}/{name}{MANIFEST_SUFFIX}")
+    return unread
 
 
 def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any], *, writes: bool) -> dict[str, Any]:

@@ -133,23 +133,20 @@ def check_origin(
         return PASSED, "The source cluster has no known address other than the nodes being recovered"
     if not responses:
         return NOT_CHECKED, f"{', '.join(origin_urls)} could not be queried"
-    unknown = [
-        response
+    reasons = {
+        f"{response['url']} {'is sealed' if response['sealed'] else response['problem'] or 'reports no ID'}"
         for response in responses
         if response["reachable"] and (response["problem"] or not response["cluster_id"])
-    ]
-    if unknown or not cluster_id:
-        reasons = [
-            f"{response['url']} {'is sealed' if response['sealed'] else response['problem'] or 'reports no ID'}"
-            for response in unknown
-        ]
-        explanation = "; ".join(sorted(set(reasons))) or "the manifest has no cluster ID"
-        return NOT_CHECKED, f"Cannot check whether the source cluster is running: {explanation}"
+    }
+    explanation = "; ".join(sorted(reasons)) or ("" if cluster_id else "the manifest has no cluster ID")
+    sentences = [f"Cannot check whether the source cluster is running: {explanation}"] if explanation else []
     # This is normal for a rebuilt cluster, so it does not stop the recovery. However, the manifest may have a false ID.
     if others := sorted({response["url"] for response in responses if response["cluster_id"]}):
-        return NOT_CHECKED, (
-            f"A cluster is running at {', '.join(others)}, but its ID differs from the ID in the manifest. Check that "
-            "it is not the source cluster, because anyone who can write to the store can change the manifest"
+        sentences.append(
+            f"A cluster is running at {', '.join(others)}, but its ID is not in the manifest. Check that it is not "
+            "the source cluster, because anyone who can write to the store can change the manifest"
         )
+    if sentences:
+        return NOT_CHECKED, ". ".join(sentences)
     hosts = ", ".join(sorted({str(response["from"]) for response in responses}))
     return PASSED, f"No node of the source cluster responds at {', '.join(origin_urls)} (queried from {hosts})"

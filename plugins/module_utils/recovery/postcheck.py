@@ -82,6 +82,8 @@ class Postcheck:
             self.unchecked.append(f"{subject} (permission denied: {str(error).partition(' at ')[0]})")
         except VaultError as error:
             self.unchecked.append(f"{subject} ({hide_credentials(str(error))})")
+        except (LookupError, TypeError, ValueError) as error:
+            self.unchecked.append(f"{subject} (the response is invalid: {type(error).__name__})")
 
     def _check_audit_devices(self) -> None:
         # sys/audit also lists the devices that failed to start. Only a running device can compute a hash.

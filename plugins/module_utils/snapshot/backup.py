@@ -25,7 +25,7 @@ from ..host.deadline import MIN_PROGRESS_BYTES, run_within
 from ..host.files import FileError
 from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
-from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
+from .catalog import Copy, find_future_dated, has_responded, isolate_store, iter_valid_copies, list_store
 from .download import SNAPSHOT_API, file_name
 from .errors import SnapshotCorruptError, StoreError
 from .generations import MAX_REPORTED, describe_previous, read_generations
@@ -143,8 +143,11 @@ class Upload:
             valid_copies = iter_valid_copies(copies, now, self._warn_skipped)
             self.last_good = next((manifest for _copy, manifest in valid_copies), None)
         except FileError as error:
-            self.problem = str(error)
-            return
+            # If only the manifests fail, the upload shows whether the store works.
+            if not (self.entries and has_responded(error)):
+                self.problem = str(error)
+                return
+            self.warnings.append(f"Cannot compare the new snapshot with the snapshots in {self.label}: {error}")
         try:
             if clean:
                 with isolate_store(self.store):

@@ -143,6 +143,11 @@ def affects_one_item(error: FileError) -> bool:
     return isinstance(error, ManifestError) or getattr(error, "status", None) in (400, 403, 404, 405, 409)
 
 
+def has_responded(error: FileError) -> bool:
+    """Return whether the store responded. After the loss of a disk, a store can answer 500 for old objects only."""
+    return affects_one_item(error) or bool(getattr(error, "status", None))
+
+
 @contextmanager
 def isolate_store(store: Store) -> Iterator[None]:
     """Convert unexpected exceptions to StoreError, so that a malformed response does not hide the other stores."""

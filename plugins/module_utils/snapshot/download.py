@@ -75,7 +75,7 @@ def read_origin(leader: VaultClient) -> Origin:
 def file_name(origin: Origin, taken_at: datetime) -> str:
     """Return the snapshot's file name: the cluster name and a timestamp, so that names sort by time."""
     cluster = "".join(c if c.isalnum() or c in "-_" else "-" for c in origin.cluster_name or "vault")
-    return f"{cluster}-{taken_at:%Y%m%dT%H%M%SZ}.snap"
+    return f"{cluster}-{taken_at.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.snap"
 
 
 def find_recent(dest: Path, max_age: timedelta, now: datetime) -> SnapshotFile | None:

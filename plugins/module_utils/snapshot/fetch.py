@@ -245,7 +245,8 @@ def _find_first_usable(
             if not by_name and seal_type not in (None, (manifest or {}).get("seal_type")):
                 other_seals.append(copy)
                 continue
-            flagged = (manifest or {}).get("flagged")
+            is_lost = manifest is None and copy.entry.has_manifest
+            flagged = "its manifest has disappeared" if is_lost else (manifest or {}).get("flagged")
             if flagged and not by_name:
                 # Flagged snapshots do not count as tried. If they did, they could use up all candidates before the
                 # search reaches a valid snapshot.

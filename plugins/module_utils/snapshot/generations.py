@@ -9,9 +9,9 @@ A *key generation* lasts until the next rekey or change of the seal key.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from ..host.deadline import start_in_thread
 from ..host.files import FileError
 from ..times import format_time
 from .catalog import Copy
@@ -21,7 +21,7 @@ from .stores.base import StoredSnapshot
 MAX_REPORTED = 2000
 """Maximum number of snapshots to examine for a warning. Each snapshot requires one request."""
 
-_BATCH_SIZE = 32
+_THREADS = 8
 
 
 def read_generations(
@@ -43,15 +43,15 @@ def read_generations(
         is_other_cluster = cluster_id not in (None, manifest.get("cluster_id"))
         return "" if is_other_cluster or (manifest.get("flagged") and not with_flagged) else _get_generation(manifest)
 
+    def read_share(start: int) -> list[str | None]:
+        return [read(copy) for copy in newest_first[start::_THREADS]]
+
     newest_first = sorted(copies, key=lambda copy: copy.entry.taken_at, reverse=True)
     generations: dict[str | None, list[StoredSnapshot]] = {}
-    with ThreadPoolExecutor(max_workers=8) as pool:
-        # Python finishes all queued reads before it exits, even if the caller has stopped waiting. Queue only a few.
-        for start in range(0, len(newest_first), _BATCH_SIZE):
-            batch = newest_first[start : start + _BATCH_SIZE]
-            for copy, generation in zip(batch, pool.map(read, batch)):
-                if generation != "":
-                    generations.setdefault(generation, []).append(copy.entry)
+    shares = [start_in_thread(read_share, start) for start in range(_THREADS)]
+    for number, copy in enumerate(newest_first):
+        if (generation := shares[number % _THREADS].result()[number // _THREADS]) != "":
+            generations.setdefault(generation, []).append(copy.entry)
     return generations
 
 

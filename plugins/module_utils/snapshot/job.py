@@ -272,8 +272,9 @@ class _Run:
     def _get_flag_reason(self, info: SnapshotInfo, origin: Origin) -> str | None:
         last_manifest = self._find_last_valid_manifest()
         reason = flagging.get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
-        # Also compare with this host's own last snapshot: a manifest in a store may be forged to hide a loss of data.
-        reason = reason or self._compare_with_own(info, origin)
+        # The newest manifest may be forged to hide a loss of data. Also compare with the other reliable sources.
+        for other in (self.state.last_good, *(one.last_good for one in self.uploads if one.destination.required)):
+            reason = reason or flagging.get_flag_reason(info, origin, other, self.settings.max_key_loss_percent)
         if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
             self.report.warnings.append(
                 f"The last valid snapshot, {last_manifest.get('name')}, is from the cluster "

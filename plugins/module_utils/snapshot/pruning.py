@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from datetime import datetime
 
 from ..host.files import FileError
-from .catalog import Copy, affects_one_item
+from .catalog import Copy, affects_one_item, has_responded
 from .generations import read_generations
 from .retention import Retention, select_for_deletion
 from .stores.base import MAX_NAME_BYTES, Store, StoredSnapshot
@@ -57,7 +57,7 @@ def select_expired(
         try:
             manifest = copy.compared_manifest()
         except FileError as error:
-            if not affects_one_item(error):
+            if not has_responded(error):
                 raise
             protected.add(entry)
             on_skip(copy, str(error))

@@ -111,9 +111,10 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
         context.load_verify_locations(cadata=ssl.PEM_cert_to_DER_cert(root_pem.decode()))
+        authorities: Sequence[Mapping[str, Any]] = context.get_ca_certs()
+        validity = [_parse_time(details[field]) for details in authorities for field in ("notBefore", "notAfter")]
     except (ssl.SSLError, ValueError) as error:
         raise TlsError(f"The certificate of {name} is damaged: {getattr(error, 'reason', None) or error}.") from error
-    authorities = context.get_ca_certs()
     # A host may trust a certificate that is not a root, and it must be possible to remove that certificate.
     if not authorities and not present:
         return Root(name, root_pem, fingerprint, "", None, present)
@@ -122,13 +123,13 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
             f"The certificate of {name} is not a CA certificate. Provide the root CA that the server certificates "
             "chain to."
         )
-    details: Mapping[str, Any] = authorities[0]
+    details = authorities[0]
     subject, issuer = _format_name(details["subject"]), _format_name(details["issuer"])
     if present and subject.casefold().split() != issuer.casefold().split():
         raise TlsError(
             f"{name}, {subject}, is not a root: {issuer} signed it. Provide the self-signed root of that chain."
         )
-    not_before, not_after = _parse_time(details["notBefore"]), _parse_time(details["notAfter"])
+    not_before, not_after = validity
     if present and not_before > now:
         raise TlsError(
             f"The root {name} is not valid before {not_before:%Y-%m-%d %H:%M} UTC. Check the clocks of this host "

@@ -160,10 +160,12 @@ def identify(path: str) -> str:
     The value has the inode of the directory, because a bind mount gives a directory a second path without a link.
     """
     parent, name = os.path.split(resolve(path))
-    with suppress(OSError):
-        status = os.stat(parent)
-        return f"{status.st_dev}:{status.st_ino}/{name}"
-    return f"{identify(parent)}/{name}"
+    while True:
+        with suppress(OSError):
+            status = os.stat(parent)
+            return f"{status.st_dev}:{status.st_ino}/{name}"
+        parent, missing = os.path.split(parent)
+        name = f"{missing}/{name}"
 
 
 def reject_unlisted(source: str, existing: Iterable[str], listed: set[str]) -> None:

@@ -52,5 +52,8 @@ def read_declared_devices(client: VaultClient) -> Optional[list[str]]:
     response = client.get_optional(SERVER_CONFIG)
     if response is None:
         return None
-    devices = (response.get("data") or {}).get("audits") or []
-    return sorted(f'audit "{device["type"]}" "{device["path"].strip("/")}"' for device in devices)
+    try:
+        devices = (response.get("data") or {}).get("audits") or []
+        return sorted(f'audit "{device["type"]}" "{device["path"].strip("/")}"' for device in devices)
+    except (AttributeError, LookupError, TypeError):
+        return None

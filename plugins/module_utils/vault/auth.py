@@ -11,8 +11,9 @@ from typing import Any, Optional
 
 from ..host.files import explain, read_secret
 from ..host.input_files import open_input
+from ..redaction import Redactor
 from .client import VaultClient
-from .errors import VaultApiError, VaultAuthError, VaultConfigError, VaultPermissionError
+from .errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
 from .products import read_variable
 
 KUBERNETES_JWT = "/var/run/secrets/kubernetes.io/serviceaccount/token"
@@ -155,6 +156,15 @@ def validate(options: Options, environment: Mapping[str, str], required: bool = 
         raise VaultConfigError(f"auth_method {method} needs {' and '.join(missing)}.")
 
 
+def _log_in(client: VaultClient, method: str, options: Options) -> None:
+    try:
+        METHODS[method][1](client, options)
+    except VaultError as error:
+        # A server can quote the credentials, and the agent reports errors without a module's redaction.
+        error.args = (Redactor(options).text(str(error)),)
+        raise
+
+
 def authenticate(client: VaultClient, options: Options, environment: Mapping[str, str]) -> None:
     """Authenticate the client to Vault.
 
@@ -169,7 +179,7 @@ def authenticate(client: VaultClient, options: Options, environment: Mapping[str
         client.token = find_token(options, environment)
         return
     try:
-        METHODS[method][1](client, options)
+        _log_in(client, method, options)
     except (VaultPermissionError, VaultApiError) as error:
         # Other errors, such as a redirect to a dead leader or a decryption error, do not mean that the
         # credentials are wrong.

@@ -15,7 +15,7 @@ hvac provides Vault's API. This transport adds safeguards for use during an inci
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -277,6 +277,21 @@ class VaultClient:
         """Return a client with the same token for the active node. Raises the same errors as `leader_address`."""
         address = self.leader_address()
         return self if address.rstrip("/") == self.connection.url.rstrip("/") else self.for_node(address)
+
+    def for_listed_leader(self, urls: Sequence[str], timeout: float) -> VaultClient:
+        """Return a client for the active one of these nodes. Raises VaultUnreachableError after `timeout` seconds."""
+        deadline = time.monotonic() + timeout
+        while True:
+            for node in map(self.for_node, urls):
+                with suppress(VaultUnreachableError):
+                    if node.status("sys/health")[0] == 200:
+                        return node
+            if time.monotonic() >= deadline:
+                raise VaultUnreachableError(
+                    f"None of {', '.join(urls)} is the leader of its cluster. Nothing was changed. List all nodes of "
+                    "the cluster. If they are all listed, read their logs."
+                )
+            time.sleep(0.5)
 
     @contextmanager
     def download(self, path: str, first_byte_timeout: float) -> Iterator[Iterator[bytes]]:

@@ -166,7 +166,7 @@ def _describe_proxy_problem(causes: list[BaseException], connect: float) -> str:
 
 def _get_root_cause(causes: list[BaseException]) -> str:
     with_text = [cause for cause in causes if str(cause)]
-    return str(with_text[-1]) if with_text else type(causes[-1]).__name__
+    return hide_in_server_error(str(with_text[-1])[:_MAX_ERROR_LENGTH]) if with_text else type(causes[-1]).__name__
 
 
 def _explain_sealed(label: str, message: str) -> VaultError:
@@ -190,11 +190,13 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
         if status == 400 and b"HTTP request to an HTTPS server" in response.content[:200]:
             return VaultConfigError(f"{label}: the server uses TLS on this port. Use https:// in the url option.")
     # The error of a secrets engine can quote its connection string.
-    message = hide_in_server_error("; ".join(errors)[:_MAX_ERROR_LENGTH]) or "no message"
+    errors = [hide_in_server_error("; ".join(errors)[:_MAX_ERROR_LENGTH])] if errors else []
+    message = "".join(errors) or "no message"
 
     if status in (301, 302, 303, 307, 308):
+        location = hide_in_server_error(response.headers.get("Location", "nowhere")[:_MAX_ERROR_LENGTH])
         return VaultApiError(
-            f"{label}: redirected (HTTP {status}) to {response.headers.get('Location', 'nowhere')}. The client does "
+            f"{label}: redirected (HTTP {status}) to {location}. The client does "
             "not follow redirects, because it would send the token to another server. If that node belongs to your "
             "cluster, use its address.",
             status,

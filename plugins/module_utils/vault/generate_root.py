@@ -129,7 +129,10 @@ def _decode(encoded: str, otp: str) -> str:
 
     Vault XORs the token with the one-time password and encodes it as unpadded base64 (vault/generate_root.go).
     """
-    raw = base64.b64decode(encoded + "=" * (-len(encoded) % 4))
-    if len(raw) != len(otp):
-        raise VaultConfigError("Vault's encoded root token is not the same length as its one-time password.")
-    return bytes(token_byte ^ otp_byte for token_byte, otp_byte in zip(raw, otp.encode())).decode()
+    try:
+        raw = base64.b64decode(encoded + "=" * (-len(encoded) % 4))
+        if len(raw) != len(otp):
+            raise VaultConfigError("Vault's encoded root token is not the same length as its one-time password.")
+        return bytes(token_byte ^ otp_byte for token_byte, otp_byte in zip(raw, otp.encode())).decode()
+    except ValueError:
+        raise VaultConfigError("Cannot decode the root token: Vault's response is invalid.") from None

@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, Optional
 
+from ..text import shorten_output
 from .client import VaultClient
 from .errors import (
     VaultApiError,
@@ -163,7 +164,7 @@ def _wait_for_migration(client: VaultClient) -> dict[str, Any]:
 
 def format_errors(error: VaultApiError) -> str:
     """Return Vault's error messages in one line."""
-    return "; ".join(" ".join(item.split()) for item in error.errors) or f"HTTP {error.status}"
+    return shorten_output("; ".join(error.errors)) or f"HTTP {error.status}"
 
 
 def is_token_valid(client: VaultClient) -> bool:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Optional
@@ -91,6 +92,9 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
         data = data.get("data") or {}
     lease = response.get("lease_id") or None
     revoked = _revoke(client, lease) if lease and revoke_lease else None
+    # Ansible would decode such a field as one of its own objects, or reject the whole result.
+    if values and '"__ansible' in json.dumps(data):
+        return SecretCheck(path, False, problem=f"Cannot return the secret {path}: it contains the text '__ansible'.")
     return SecretCheck(
         path,
         readable=bool(data),

@@ -16,6 +16,8 @@
 - name: Search the receiver for an earlier alert
   custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': dr_drill_monitoring_labels.alertname, 'wait': 0}) }}"
   register: __dr_drill_earlier_alert
+  # After a failed search, an earlier alert would count as the delivery.
+  failed_when: __dr_drill_earlier_alert.msg is defined or __dr_drill_earlier_alert.problem | default('') | length > 0
 
 - name: Fail if there is an earlier alert
   ansible.builtin.fail:

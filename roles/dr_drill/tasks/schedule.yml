@@ -23,6 +23,8 @@
     group: root
     mode: "0644"
   loop: [custodes-drill-rehearsal.service, custodes-drill-rehearsal.timer]
+  # The service contains your command.
+  diff: false
   register: __dr_drill_units
 
 - name: Start and enable the timer

@@ -44,7 +44,7 @@
   ansible.builtin.assert:
     that: vault_recovery_nodes | custodes.security_dr.spelled_as(__dr_drill_vault_nodes) | sort == __dr_drill_vault_nodes | sort
     fail_msg: >-
-      vault_recovery_nodes is {{ vault_recovery_nodes | join(', ') }}, but the DR cluster is {{ __dr_drill_vault_nodes | join(', ') }}. Nothing was
+      vault_recovery_nodes differs from the DR cluster, which is {{ __dr_drill_vault_nodes | join(', ') }}. Nothing was
       restored. Remove vault_recovery_nodes from the command line and from the files that you pass with -e.
     quiet: true
   vars:

@@ -35,7 +35,7 @@ fluent_bit_queue_max_bytes: 3000000000
 fluent_bit_storage_directory: /var/lib/fluent-bit/storage
 
 # The file all.log is a local copy of all log lines. These options set its directory, its maximum size, and the number of rotated files to keep.
-fluent_bit_local_directory: /var/log/fluent-bit-local
+fluent_bit_local_directory: /var/lib/fluent-bit/local
 fluent_bit_local_max_bytes: 100000000
 fluent_bit_local_keep: 10
 

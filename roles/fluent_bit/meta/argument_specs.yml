@@ -61,18 +61,7 @@ argument_specs:
         type: list
         elements: dict
         default: []
-        options:
-          url: {description: Base URL of the server., type: str, required: true}
-          index: {description: Name of the index or data stream., type: str}
-          data_stream: {description: Whether to create a data stream., type: bool}
-          retention: {description: Minimum time to keep a line., type: str, choices: [none, 7d, 30d]}
-          fields: {description: Additional searchable fields., type: list, elements: str}
-          priority: {description: Priority of the index template., type: int}
-          user: {description: User for basic authentication., type: str}
-          password: {description: Password for basic authentication., type: str}
-          token: {description: Bearer token., type: str}
-          ca_cert: {description: CA certificates on the controller., type: path}
-          timeout: {description: Request timeout in seconds., type: float}
+        # The module checks the options. Ansible would quote an invalid item with its password.
       fluent_bit_outage_hours:
         description: Longest backend outage to tolerate without losing log lines, in hours.
         type: float
@@ -92,7 +81,7 @@ argument_specs:
       fluent_bit_local_directory:
         description: Directory for C(all.log), the local copy of all log lines.
         type: path
-        default: /var/log/fluent-bit-local
+        default: /var/lib/fluent-bit/local
       fluent_bit_local_max_bytes:
         description: Size at which the local file is rotated, in bytes.
         type: int

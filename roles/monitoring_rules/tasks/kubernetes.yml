@@ -1,5 +1,8 @@
 ---
 # These tasks run on the controller. They need no managed host, because the Prometheus Operator loads the rules.
+- name: Check the labels and annotations
+  ansible.builtin.import_tasks: check_rule_settings.yml
+
 - name: Write the PrometheusRule manifest
   ansible.builtin.template:
     src: prometheusrule.yml.j2

@@ -42,6 +42,9 @@
   loop_control:
     label: "{{ item.name }}"
 
+- name: Check the labels and annotations
+  ansible.builtin.import_tasks: check_rule_settings.yml
+
 # If Prometheus does not respond or does not accept a reload, the role fails here, before it changes any file.
 - name: Check that the existing Prometheus can be reloaded
   custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'cluster_jobs': __monitoring_rules_cluster_jobs}) }}"

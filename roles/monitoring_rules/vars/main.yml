@@ -89,6 +89,10 @@ __monitoring_rules_public_settings:
   monitoring_rules_targets: "{{ monitoring_rules_targets }}"
   monitoring_rules_alertmanagers: "{{ monitoring_rules_alertmanagers }}"
   monitoring_rules_blackbox: "{{ monitoring_rules_blackbox }}"
+__monitoring_rules_rule_settings:
+  monitoring_rules_labels: "{{ monitoring_rules_labels }}"
+  monitoring_rules_overrides: "{{ monitoring_rules_overrides }}"
+  monitoring_rules_runbook_url: "{{ monitoring_rules_runbook_url }}"
 __monitoring_rules_inline_secrets: "{{ __monitoring_rules_public_settings | custodes.security_dr.inline_secrets }}"
 __monitoring_rules_scrape_jobs: "{{ monitoring_rules_targets | dict2items | selectattr('value') | map(attribute='key') | sort }}"
 __monitoring_rules_reload:

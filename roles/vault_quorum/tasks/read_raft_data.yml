@@ -1,4 +1,10 @@
 ---
+# The facts below would show the credentials with -v.
+- name: Fail if the address of the node contains credentials
+  ansible.builtin.fail:
+    msg: "Cannot recover the quorum: vault_api_addr contains credentials. Nothing was changed. Use https://HOST:PORT."
+  when: "'@' in vault_api_addr | default('')"
+
 - name: Read the Raft configuration from Vault's data directory
   custodes.security_dr.vault_raft_peers_info:
     path: "{{ vault_quorum_data_path }}"

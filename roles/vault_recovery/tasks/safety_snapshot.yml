@@ -3,6 +3,7 @@
   custodes.security_dr.vault_generate_root:
     url: "{{ __vault_recovery_leader }}"
     key_shares: "{{ vault_recovery_target_key_shares | default(__vault_recovery_key_shares, true) }}"
+    nodes: "{{ __vault_recovery_nodes }}"
     cancel_existing: true
   no_log: true
   register: __vault_recovery_target_root

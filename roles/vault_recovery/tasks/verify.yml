@@ -3,6 +3,7 @@
   custodes.security_dr.vault_generate_root:
     url: "{{ __vault_recovery_nodes | first }}"
     key_shares: "{{ __vault_recovery_key_shares }}"
+    nodes: "{{ __vault_recovery_nodes }}"
     cancel_existing: true
   no_log: true
   register: __vault_recovery_root

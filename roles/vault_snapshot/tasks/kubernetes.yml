@@ -16,7 +16,7 @@
   vars:
     __vault_snapshot_inline_secrets: >-
       {{ __vault_snapshot_kubernetes_config | custodes.security_dr.inline_secrets
-      | union(['heartbeat.url'] if 'url' in vault_snapshot_heartbeat else []) | sort }}
+      | union(['heartbeat.url'] if vault_snapshot_heartbeat is not mapping or 'url' in vault_snapshot_heartbeat else []) | sort }}
   when: __vault_snapshot_inline_secrets | length > 0
 
 - name: Create a temporary directory for the agent

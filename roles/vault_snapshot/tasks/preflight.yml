@@ -28,6 +28,9 @@
     - name: Vault's address
       met: "{{ vault_snapshot_vault.url | default('') | length > 0 }}"
       message: The Vault address is not set. Set the url option in vault_snapshot_vault, or set vault_api_addr for each host.
+    - name: an address without credentials
+      met: "{{ '@' not in vault_snapshot_vault.url | default('') }}"
+      message: The Vault address contains credentials. Use https://HOST:PORT, and set the credentials in the options of the auth method.
     - name: Vault credentials
       met: "{{ not __vault_snapshot_uses_approle or vault_snapshot_vault.role_id is defined or vault_snapshot_admin | length > 0 }}"
       message: The agent has no Vault credentials. Set the role_id option in vault_snapshot_vault, or set vault_snapshot_admin to credentials that

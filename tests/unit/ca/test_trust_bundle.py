@@ -10,7 +10,10 @@ from typing import Any
 from unittest import mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.kubernetes_api import KubernetesApi
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.kubernetes_api import (
+    InvalidResponseError,
+    KubernetesApi,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.trust_bundle import Destination, TrustBundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import parse_roots
@@ -85,3 +88,17 @@ def test_only_the_content_of_every_configmap_counts(crd: bool) -> None:
         bundle.verify(plan, 5)
     contents["b"] = PEMS["new"]
     bundle.verify(plan, 5)
+
+
+def test_configmap_of_another_namespace_does_not_block_the_selected_ones() -> None:
+    bundle = create({"a": ""}, "new")
+    list_valid = bundle._api.items.side_effect
+
+    def list_items(path: str, schema: Any, **query: str) -> Any:
+        if path.endswith("configmaps"):
+            raise InvalidResponseError("it is nested too deeply")
+        yield from list_valid(path, schema, **query)
+
+    bundle._api.items.side_effect = list_items
+    assert [write.label for write in bundle.plan().writes] == ["ConfigMap a/ca"]
+    assert bundle.listing_problem == "it is nested too deeply"

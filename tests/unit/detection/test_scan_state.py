@@ -250,14 +250,12 @@ class TestFlood:
         events = host.scan(*(make_finding(f"p{number}") for number in range(1, 4)))
         assert sorted(summarize(events)) == [("new", "p3"), ("resolved", "findings"), ("resolved", "p0")]
 
-    def test_findings_wait_while_the_log_cannot_be_written(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(module, "MAX_PENDING", 1)
-        host = Host()
-        host.scan(make_finding("a"))
-        assert host.scan(make_finding("b")) == []
-        assert [event["subject"] for event in host.scan_state.pending] == ["a"]
-        host.scan_state.pending = []
-        assert summarize(host.scan(make_finding("b"))) == [("resolved", "a"), ("new", "b")]
+    def test_full_queue_drops_the_events_of_users_first(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr(module, "MAX_PENDING", 2)
+        host, findings = Host(), [make_finding("old"), make_finding("flood")._replace(user=1000)]
+        host.scan(*findings)
+        assert summarize(host.scan(*findings, make_finding("backdoor"))) == [("new", "backdoor")]
+        assert [event["subject"] for event in host.scan_state.pending] == ["old", "backdoor"]
 
 
 class TestOpenFindings:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+import threading
 from pathlib import Path
 from typing import Any
 
@@ -121,3 +122,19 @@ def test_stop_replaces_the_results_that_it_invalidates() -> None:
     failed = part.merge_fault(result, {"stopped": True, "msg": "Cannot roll back."})
     assert failed["failure_reason"].endswith("X fires. Cannot roll back.")
     assert part.merge_fault({}, {"stopped": True, "msg": "Refused."})["stop_reason"] == "Refused."
+
+
+def test_one_alertmanager_neither_hides_nor_delays_the_alert_of_another(monkeypatch: pytest.MonkeyPatch) -> None:
+    sealed, is_injected, released = [{"labels": {"alertname": "Sealed"}}], [], threading.Event()
+    condition = StopCondition({**OPTIONS, "urls": ["http://127.0.0.1:1", "http://127.0.0.1:2"]})
+
+    def list_alerts(server: Alertmanager, *, inhibited: bool) -> list[dict[str, Any]]:
+        is_liar = server is condition._alertmanagers[0]
+        assert not (is_liar and is_injected) or released.wait(20)
+        return sealed if inhibited and (is_liar or is_injected) else []
+
+    monkeypatch.setattr(Alertmanager, "list_active_alerts", list_alerts)
+    condition.start()
+    is_injected.append(True)
+    assert condition.poll() == "an unexpected alert is firing: Sealed"
+    released.set()

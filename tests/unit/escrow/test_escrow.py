@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import fcntl
+import json
 import os
 import signal
 from collections.abc import Callable
@@ -24,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.erro
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from lab.archives import archive, write_archive
+from unit.snapshot.world import MemoryStore
 
 
 class FakeConnection:
@@ -278,3 +280,33 @@ def test_a_copy_of_the_source_with_a_forged_manifest_is_refused(source: Path) ->
     job._store(source, escrow_request.stores[0], forged)
     with pytest.raises(FileError, match=r"is not an escrow snapshot.*It is a copy of the source snapshot"):
         job.run(escrow_request, {}, check_mode=True)
+
+
+@pytest.mark.parametrize(("forged", "message"), [({"flagged": "x"}, "It is flagged"), ({"index": 1}, "manifest has 1")])
+def test_an_escrow_snapshot_that_a_recovery_rejects_is_refused(source: Path, forged: Any, message: str) -> None:
+    escrow_request, escrow_snapshot = make_request(source), source.parent / "made"
+    write_archive(escrow_snapshot, level=1)
+    manifest = {"name": source.name, "escrow_of": {"sha256": job.describe(source)["sha256"]}, **forged}
+    job._store(
+        escrow_snapshot, escrow_request.stores[0], {**manifest, "sha256": job.describe(escrow_snapshot)["sha256"]}
+    )
+    with pytest.raises((FileError, EscrowError), match=message):
+        job.run(escrow_request, {})
+
+
+def test_a_failed_store_does_not_prevent_the_other_copies(source: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def migrate(*arguments: Any) -> Any:
+        write_archive(arguments[4], level=1)
+        return None, {"cluster_name": "prod", "sha256": job.describe(arguments[4])["sha256"]}
+
+    monkeypatch.setattr(job, "migrate", migrate)
+    monkeypatch.setattr(job, "verify_escrow", lambda *_arguments: [])
+    # The manifest has a time zone, and is dated after the name of the snapshot.
+    source = source.rename(source.with_name("prod-20261124T020000Z.snap"))
+    manifest = {"taken_at": "2027-01-01T09:00:00+09:00", "sha256": job.describe(source)["sha256"]}
+    Path(f"{source}.json").write_text(json.dumps(manifest))
+    broken, first, second = stores = [MemoryStore("same label") for _number in range(3)]
+    broken.errors["list_snapshots"] = KeyError("LastModified")
+    with pytest.raises(FileError, match=r"Cannot process a response.*The other stores have a verified copy"):
+        job.run(make_request(source, stores=stores), {})
+    assert list(first.manifests) == list(second.manifests) == ["prod-escrow-20261124T020000Z.snap"]

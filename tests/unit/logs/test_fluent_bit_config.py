@@ -27,7 +27,7 @@ def make_options(**overrides: Any) -> dict[str, Any]:
     return {
         "inputs": [{"type": "containers"}, {"type": "journal"}, {"type": "files", "path": "/var/log/app/*.log"}],
         "outputs": {"primary": LOKI, "secondary": HTTP},
-        "local_file": {"path": "/var/log/fluent-bit-local"},
+        "local_file": {"path": "/var/lib/fluent-bit/local"},
         "queue_max_bytes": 5_000_000_000,
         "outage_seconds": 4 * 3600,
         "bytes_per_second": 100_000,
@@ -93,14 +93,14 @@ def test_the_flush_interval_limits_the_waiting_chunks(count: int, hours: int, fl
 
 
 def test_the_local_file_is_limited_and_not_an_input() -> None:
-    settings = make_options(local_file={"path": "/var/log/fluent-bit-local", "max_bytes": 1000, "keep": 3})
+    settings = make_options(local_file={"path": "/var/lib/fluent-bit/local", "max_bytes": 1000, "keep": 3})
     sections = fluent_bit.build_sections(settings)
     local = sections["outputs"][2]
     assert (local["rotate"], local["rotate_max_size"], local["rotate_max_files"]) == ("on", "1000", 3)
     assert local["storage.total_limit_size"] == "5000000000"
     for section in sections["inputs"]:
         if section["name"] == "tail":
-            assert "/var/log/fluent-bit-local/*" in section["exclude_path"].split(",")
+            assert "/var/lib/fluent-bit/local/*" in section["exclude_path"].split(",")
 
 
 def test_the_read_position_is_stored_by_path() -> None:

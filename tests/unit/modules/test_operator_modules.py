@@ -140,6 +140,14 @@ class TestGenerateRoot:
         assert (result["changed"], result["token"]) == (True, ROOT)
         assert not any(share in run.output for share in SHARES)
 
+    def test_sends_no_key_share_to_a_leader_that_is_not_listed(self, run: Runner, vault: FakeVault) -> None:
+        assert run(no_log=True, nodes=[URL])["token"] == ROOT
+        vault.seen.clear()
+        node(vault, URL, 429, leader=OTHER)
+        node(vault, OTHER, 200)
+        assert "is the leader of its cluster" in run.fails(no_log=True, nodes=[URL])["msg"]
+        assert {request.method for request in vault.seen} == {"GET"}
+
     def test_fails_without_a_leader(self, run: Runner, vault: FakeVault) -> None:
         node(vault, URL, 503)
         result = run.fails(no_log=True)

@@ -119,5 +119,11 @@ def test_controllers_with_and_without_ssh_lock_each_other_out(tmp_path: Path) ->
 @pytest.mark.parametrize("changed", [{"since": "x"}, {"since": "2999-01-01T00:00:00+00:00"}, {"nodes": 1}, {"id": "y"}])
 def test_invalid_lock_in_the_store_does_not_prevent_a_recovery(tmp_path: Path, changed: dict[str, Any]) -> None:
     (tmp_path / "recovery-lock-x.snap.json").write_text(json.dumps({**make_holder("x"), "nodes": NODES, **changed}))
-    (tmp_path / "recovery-lock-z.snap.json").write_text("not JSON")
     assert lock(make_holder("1"), store={"type": "filesystem", "path": str(tmp_path)}) == {"store": True}
+
+
+def test_unreadable_lock_in_the_store_is_reported(tmp_path: Path) -> None:
+    (tmp_path / "recovery-lock-z.snap.json").write_text("not JSON")
+    result = lock(make_holder("1"), store={"type": "filesystem", "path": str(tmp_path)})
+    assert result["store"]
+    assert "recovery-lock-z.snap.json is damaged" in result["warnings"][0]

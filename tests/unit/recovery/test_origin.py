@@ -159,6 +159,7 @@ def make_response(**facts: Any) -> dict[str, Any]:
             "is still running",
         ),
         ([make_response()], {}, "not checked", "reports no ID"),
+        ([make_response(), make_response(cluster_id="another")], {}, "not checked", "A cluster is running"),
         ([make_response(cluster_id=ID)], {"cluster_id": None}, "not checked", "the manifest has no cluster ID"),
         ([], {}, "not checked", "could not be queried"),
         ([], {"origin_urls": [], "cluster_id": None}, "not checked", "no manifest records its cluster ID"),

@@ -100,6 +100,7 @@ def test_refuses_a_listing_without_an_end(client: Any, stub: Stubber, page: dict
         ({"server_side_encryption": "AES256"}, {}, "is AES256, but the service reports none"),
         ({"server_side_encryption": "aws:kms"}, {"ServerSideEncryption": "AES256"}, "reports AES256"),
         ({"kms_key_id": "ours"}, {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": "key/other"}, "reports key/other"),
+        ({"kms_key_id": "ours"}, {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": "not-ours"}, "reports not-ours"),
         (LOCK, {**LOCKED, "ObjectLockMode": "GOVERNANCE"}, "reports GOVERNANCE"),
         (LOCK, {**LOCKED, "ObjectLockRetainUntilDate": NOW}, "must last until 2026-11-26"),
     ],
@@ -246,3 +247,21 @@ def test_refused_download_has_matching_advice(client: Any, stub: Stubber, code: 
     stub.add_client_error("get_object", code, reason, 403)
     with pytest.raises(RefusedError, match=advice):
         make_store(client).read_manifest(NAME)
+
+
+def test_one_unfinished_upload_does_not_prevent_the_removal_of_the_next(client: Any, stub: Stubber) -> None:
+    prefix = make_entry("")["Key"]
+    uploads = [{"Key": prefix + name, "UploadId": "1", "Initiated": NOW} for name in ("a" * 300 + NAME, NAME, NAME)]
+    stub.add_response("list_multipart_uploads", {"IsTruncated": False, "Uploads": uploads})
+    stub.add_client_error("abort_multipart_upload", "AccessDenied", http_status_code=403)
+    stub.add_response("abort_multipart_upload", {})
+    with pytest.raises(RefusedError):
+        make_store(client).clean(timedelta(0))
+    stub.assert_no_pending_responses()
+
+
+def test_upload_without_an_id_is_an_error_of_the_store(client: Any, stub: Stubber) -> None:
+    expect_no_object(stub)
+    stub.add_response("create_multipart_upload", {})
+    with pytest.raises(FileError, match="it has no UploadId"), make_store(client).writer(NAME) as writer:
+        writer.write(bytes(s3_upload.PART + 1))

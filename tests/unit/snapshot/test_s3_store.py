@@ -208,7 +208,6 @@ def test_all_parts_have_the_same_size_up_to_the_limit(monkeypatch: pytest.Monkey
     assert bucket.sizes == [2] * 10_000
     with pytest.raises(FileError, match=r"more than 10,000 parts.*Increase part_size_mib"):
         upload.write(b"x")
-    upload.close()
 
 
 def test_part_size_is_an_option() -> None:
@@ -216,7 +215,6 @@ def test_part_size_is_an_option() -> None:
     upload = s3_upload.Upload(bucket, "key", "name", {})
     upload.write(bytes(6 * MIB))
     upload.finish()
-    upload.close()
 
     assert bucket.sizes == [5 * MIB, MIB]
     with pytest.raises(FileError, match=r"sets part_size_mib to 4\. The minimum is 5"):
@@ -240,7 +238,6 @@ def test_parts_have_the_same_size_for_any_block_size(monkeypatch: pytest.MonkeyP
     for start, end in ((0, 3), (3, 3), (3, 36), (36, 40), (40, 47)):
         upload.write(data[start:end])
     written = upload.finish()
-    upload.close()
 
     assert sorted(sent_parts) == [data[start : start + 10] for start in range(0, 47, 10)]
     assert (written.size, written.single_part) == (47, False)

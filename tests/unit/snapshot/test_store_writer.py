@@ -11,7 +11,6 @@ import os
 import re
 import socket
 import threading
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -32,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.rest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from lab import archives
 from unit.snapshot.test_fetch import DAY, add
@@ -119,13 +119,62 @@ def test_forged_flag_does_not_hide_a_later_loss(world: World) -> None:  # noqa: 
     assert run_day(world, 10) == "flagged"
 
 
+def test_optional_store_cannot_hide_a_loss_that_the_required_store_shows(world: World) -> None:  # noqa: F811
+    world.store("a").add(NOW, index=1, key_counts={"logical": 40})
+    world.store("b").add(NOW + DAY / 2, index=None, key_counts={})
+    world.now += DAY
+    serve(world.vault, archives.archive())
+    stores = [{"type": "filesystem", "path": "a"}, {"type": "filesystem", "path": "b", "required": False}]
+    assert world.run(destinations=stores).result == "flagged"
+
+
+def test_lost_old_objects_block_neither_the_backup_nor_retention(world: World, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
+    store = world.store("a")
+    lost = [store.add(NOW - month * 31 * DAY) for month in range(1, 5)]
+
+    def read_manifest(name: str) -> Any:
+        if name in lost:
+            raise S3Error("the volume is lost", "InternalError", 500)
+        return store.manifests.get(name)
+
+    monkeypatch.setattr(store, "read_manifest", read_manifest)
+    serve(world.vault, archives.archive())
+    stores = [{"type": "filesystem", "path": "a", "retention": {"max_age_days": 1, "min_count": 1, "monthly": 3}}]
+    for _run in range(2):
+        report = world.run(destinations=stores)
+        world.now += 2 * DAY
+        assert report.result == "success"
+    assert report.destinations[0]["pruned"]
+    assert lost[0] in store.data
+
+
+def test_snapshot_whose_manifest_has_disappeared_is_not_the_latest(tmp_path: Path) -> None:
+    store, data = MemoryStore("a"), archives.archive()
+    older = store.add(NOW - DAY, data, sha256=hashlib.sha256(data).hexdigest(), index=None)
+    store.manifests[store.add(NOW, data)] = None  # type: ignore[assignment]
+    assert fetch([store], "latest", tmp_path, 3, NOW).copy.entry.name == older
+
+
 def test_loss_that_only_the_store_shows_stays_flagged(world: World) -> None:  # noqa: F811
     world.store("a").add(NOW, index=1, key_counts={"logical": 40})
     assert [run_day(world, 10), run_day(world, 10)] == ["flagged", "flagged"]
 
 
 @pytest.mark.parametrize(
-    "name", [r"\x7b\x7b1}}", "a<(id)", "a confirm=prod b", "a;id", "a|id", "a&id", "a>b", "a'b", "a*", "a --check -l b"]
+    "name",
+    [
+        r"\x7b\x7b1}}",
+        "a<(id)",
+        "a confirm=prod b",
+        "a;id",
+        "a|id",
+        "a&id",
+        "a>b",
+        "a'b",
+        "a*",
+        "a --check -l b",
+        "a .(e:id:) b",
+    ],
 )
 def test_name_with_syntax_is_invalid(name: str) -> None:
     assert not is_valid_name(f"{name}.snap")
@@ -162,18 +211,16 @@ def test_deleted_name_is_forgotten_before_it_can_be_added_again(world: World, mo
     assert remembered == [False]
 
 
-def test_manifests_are_queued_in_batches(monkeypatch: pytest.MonkeyPatch) -> None:
-    store, sizes = MemoryStore("a"), []
-    for day in range(100):
+def test_python_does_not_wait_for_manifests_before_it_exits(monkeypatch: pytest.MonkeyPatch) -> None:
+    store, are_daemons = MemoryStore("a"), set()
+    for day in range(20):
         store.add(NOW - day * DAY, passport={"key_generation": "a"})
-
-    def run_batch(_pool: object, read: Any, copies: list[Any]) -> Any:
-        sizes.append(len(copies))
-        return map(read, copies)
-
-    monkeypatch.setattr(ThreadPoolExecutor, "map", run_batch)
-    assert read_generations(list_store(store)) == {"a": store.list_snapshots()}
-    assert max(sizes) < 100
+    copies, read = list_store(store), store.read_manifest
+    monkeypatch.setattr(
+        store, "read_manifest", lambda name: are_daemons.add(threading.current_thread().daemon) or read(name)
+    )
+    assert read_generations(copies) == {"a": store.list_snapshots()}
+    assert are_daemons == {True}
 
 
 def test_file_with_an_invalid_name_is_reported(tmp_path: Path) -> None:

@@ -26,7 +26,7 @@ MAX_NAME_BYTES = 200
 A file system allows 255, but manifests and partial files have longer names.
 """
 
-_NAME_PUNCTUATION = " ._-+:,@()"
+_NAME_PUNCTUATION = " ._-+:,@"
 _SIZE_TOLERANCE = 1024 * 1024
 
 
@@ -110,13 +110,15 @@ class Store(Protocol):
 def is_valid_name(name: str) -> bool:
     """Return True if this is a valid name for a snapshot."""
     # Ansible expands $NAME in every path, and an operator may paste a name into a shell or into a variable.
+    # File managers add a number such as (1). zsh can run other text in parentheses as a command.
+    characters = set(re.sub(r"\([0-9]+\)", "", name))
     return (
         name.endswith(SUFFIX)
         and not name.startswith(".")
         # In an unquoted name, this would be a command-line option.
         and not re.search(" -[^ ]", name)
         # The categories are letters, marks such as accents, and numbers.
-        and all(char in _NAME_PUNCTUATION or unicodedata.category(char)[0] in "LMN" for char in set(name))
+        and all(char in _NAME_PUNCTUATION or unicodedata.category(char)[0] in "LMN" for char in characters)
     )
 
 
@@ -130,8 +132,8 @@ def check_name(name: str) -> None:
     if not is_valid_name(name):
         raise StoreError(
             f"{name!r} is not a valid snapshot name. It must end in {SUFFIX}, and may contain only letters, digits, "
-            f"spaces and the characters {_NAME_PUNCTUATION.strip()}. It must not start with a dot, and no word after a "
-            "space may start with a hyphen. Rename the snapshot and its manifest."
+            f"spaces, numbers in parentheses and the characters {_NAME_PUNCTUATION.strip()}. It must not start with a "
+            "dot, and no word after a space may start with a hyphen. Rename the snapshot and its manifest."
         )
     if len(name.encode()) > MAX_NAME_BYTES:
         raise StoreError(

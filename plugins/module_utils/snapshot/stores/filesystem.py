@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import fnmatch
 import os
 import shutil
 import stat
@@ -142,8 +143,13 @@ class FilesystemStore:
         return read_manifest(self._path(name))
 
     def list_locks(self) -> list[str]:
-        paths = self._directory.glob(LOCK.format("*") + MANIFEST_SUFFIX)
-        return [path.name[: -len(MANIFEST_SUFFIX)] for path in paths]
+        try:
+            names = fnmatch.filter(os.listdir(self._directory), LOCK.format("*") + MANIFEST_SUFFIX)
+        except FileNotFoundError:
+            return []
+        except OSError as error:
+            raise self._unreadable(error) from error
+        return [name[: -len(MANIFEST_SUFFIX)] for name in names]
 
     def delete(self, name: str) -> None:
         try:

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any
 
 from ...host.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
-from ...host.untrusted import DataError, join_chunks, reject_negative_chunks
+from ...host.untrusted import DataError, join_chunks, limit_chunks
 from ..errors import StoreError
 
 MAX_RESPONSE_BYTES = 16 * 1024 * 1024
@@ -65,7 +65,7 @@ def limit_responses(client: Any, label: str, timeout: float) -> None:
     def send_with_limit(request: Any) -> Any:
         is_download, request.stream_output = request.stream_output, True
         response = send(request)
-        reject_negative_chunks(getattr(response.raw, "_fp", None))
+        limit_chunks(getattr(response.raw, "_fp", None))
         if is_download and response.status_code < 300:
             require_progress(getattr(response.raw, "_fp", None), timeout)
             return response

@@ -15,12 +15,13 @@ from urllib.parse import quote, urlencode
 
 from ...host.deadline import SlowResponseError, finish_in_time
 from ...times import seconds_until
-from ..errors import ManifestError, StoreError
+from ..errors import ManifestError, RefusedError, StoreError
 from ..manifest import MAX_LENGTH, parse_manifest
 from ..names import taken_at
 from .base import (
     LOCK,
     MANIFEST_SUFFIX,
+    MAX_NAME_BYTES,
     StoredSnapshot,
     check_name,
     find_ignored_names,
@@ -102,7 +103,6 @@ class S3Store:
         except BaseException:
             upload.abort()
             raise
-        upload.close()
         self._requested[name] = attributes
         self.upload_checksum = self._written[name].algorithm
 
@@ -225,15 +225,21 @@ class S3Store:
     def clean(self, older_than: timedelta) -> list[str]:
         action = "look for unfinished uploads"
         limit = self._now() - older_than
-        cleaned = []
+        cleaned, errors = [], []
         for page in list_pages(self._bucket, "list_multipart_uploads", action, Prefix=self._bucket.prefix):
             for upload in page.get("Uploads", ()):
                 name = upload["Key"][len(self._bucket.prefix) :]
-                if is_valid_name(name) and upload["Initiated"] <= limit:
+                if not is_valid_name(name) or len(name.encode()) > MAX_NAME_BYTES or upload["Initiated"] > limit:
+                    continue
+                try:
                     self._abort(name, upload["UploadId"])
-                    cleaned.append(
-                        f"unfinished upload of {self.label}/{name}, started {upload['Initiated']:%Y-%m-%d %H:%M}Z"
-                    )
+                except RefusedError as error:
+                    errors.append(error)
+                    continue
+                started = f"{upload['Initiated']:%Y-%m-%d %H:%M}Z"
+                cleaned.append(f"unfinished upload of {self.label}/{name}, started {started}")
+        if errors:
+            raise errors[0]
         return cleaned
 
     def warnings(self) -> list[str]:

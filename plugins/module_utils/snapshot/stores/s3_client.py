@@ -111,6 +111,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
     try:
         from botocore.config import Config  # noqa: PLC0415 - not needed for directories
         from botocore.exceptions import BotoCoreError  # noqa: PLC0415
+        from botocore.loaders import Loader  # noqa: PLC0415
         from botocore.session import Session  # noqa: PLC0415
     except ImportError as error:
         raise StoreError(
@@ -144,6 +145,9 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
     )
     try:
         session = Session(profile=options.get("profile"), session_vars=_get_session_variables(options))
+        # A file in AWS_DATA_PATH or ~/.aws/models could replace the rules that select the endpoint.
+        loader = Loader([Loader.BUILTIN_DATA_PATH], include_default_search_paths=False)
+        session.register_component("data_loader", loader)
         session.get_component("response_parser_factory").set_parser_defaults(timestamp_parser=timestamp)
         client = session.create_client(
             "s3",
@@ -155,9 +159,9 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
             aws_session_token=options.get("session_token"),
             config=config,
         )
-    except (BotoCoreError, ValueError) as error:
+    except (BotoCoreError, ValueError, OSError) as error:
         reason = quote_safely(options, error)
-        raise StoreError(f"Cannot use {label}: {reason}. Correct the options of this destination.") from None
+        raise StoreError(f"Cannot use {label}: {reason}. Check its options and the environment variables.") from None
     limit_responses(client, label, timeout)
     client.meta.events.register_first("needs-retry.s3", partial(_get_rate_limit_delay, retries))
     return client
@@ -169,7 +173,8 @@ def quote_safely(options: Mapping[str, Any], text: object) -> str:
     The agent and action plugins report errors without a module's redaction. A traceback would show the original
     text, so raise the new error without its cause.
     """
-    return escape_line(Redactor(options).text(str(text)[: 100 * _MAX_MESSAGE_LENGTH])[:_MAX_MESSAGE_LENGTH])
+    redactor = Redactor([options, {"token": os.environ.get("AWS_SESSION_TOKEN")}])
+    return escape_line(redactor.text(str(text)[: 100 * _MAX_MESSAGE_LENGTH])[:_MAX_MESSAGE_LENGTH])
 
 
 def _get_session_variables(options: Mapping[str, Any]) -> dict[str, tuple[None, None, Any, None]]:

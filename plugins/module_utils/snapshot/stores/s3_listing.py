@@ -75,6 +75,9 @@ def _limit_error(bucket: Bucket, action: str, operation: str, reason: str) -> Li
 
 
 def _is_truncated(page: dict[str, Any]) -> bool:
+    # botocore parses every spelling other than "true" as False.
+    if page.get("NextContinuationToken") and page.get("Contents"):
+        return True
     if "IsTruncated" in page:
         return bool(page["IsTruncated"])
     count = sum(len(page.get(field, ())) for field in ("Contents", "CommonPrefixes", "Uploads"))

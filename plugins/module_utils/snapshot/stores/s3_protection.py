@@ -59,10 +59,11 @@ def check_object(bucket: Bucket, name: str, requested: Mapping[str, Any]) -> lis
 def _compare_encryption(requested: Mapping[str, Any], head: Mapping[str, Any]) -> Iterator[str]:
     wanted, reported = requested.get("ServerSideEncryption"), head.get("ServerSideEncryption") or "none"
     key, reported_key = requested.get("SSEKMSKeyId", ""), head.get("SSEKMSKeyId") or "none"
+    key_id = key.rpartition("/")[2]
     if wanted and reported != wanted and not reported.startswith("aws:kms"):
         yield f"server_side_encryption is {wanted}, but the service reports {reported}"
     # An alias cannot be compared, because the service reports the key's ARN, which contains only the key ID.
-    elif key and "alias/" not in key and not reported_key.endswith(key.rpartition("/")[2]):
+    elif key and "alias/" not in key and not f":{reported_key}".endswith((f":{key_id}", f"/{key_id}")):
         yield f"kms_key_id is {key}, but the service reports {reported_key}"
 
 

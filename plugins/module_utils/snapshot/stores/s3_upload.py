@@ -11,11 +11,12 @@ import hashlib
 import zlib
 from collections import deque
 from collections.abc import Callable, Mapping
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, wait
 from dataclasses import dataclass
 from io import BytesIO
 from typing import Any, TypeVar
 
+from ...host.deadline import start_in_thread
 from ..errors import StoreError
 from .s3_client import Bucket, S3Error
 
@@ -90,7 +91,6 @@ class Upload:
         self._size = 0
         self._id: str | None = None
         self._algorithm = "none"
-        self._pool = ThreadPoolExecutor(_PARALLEL_UPLOADS, thread_name_prefix="s3-upload")
         self._in_flight: deque[Future[_Part]] = deque()
         self._sent: list[_Part] = []
 
@@ -131,12 +131,8 @@ class Upload:
 
     def abort(self) -> None:
         """Abort the upload and remove its parts. If the service is unavailable, a later `clean` removes them."""
-        self._pool.shutdown(cancel_futures=True)
+        wait(self._in_flight)
         self._discard_parts()
-
-    def close(self) -> None:
-        """Stop the threads."""
-        self._pool.shutdown()
 
     def _discard_parts(self) -> None:
         if self._id is not None:
@@ -172,7 +168,7 @@ class Upload:
             **_get_algorithm_field(algorithm),
             **self._attributes,
         )
-        self._id = str(response["UploadId"])
+        self._id = self._require(response, "UploadId", "create_multipart_upload")
         return self._upload(self._id, 1, self._part)
 
     def _send_part(self) -> None:
@@ -180,7 +176,7 @@ class Upload:
             self._sent.append(_negotiate(self._bucket, self._start))
         else:
             self._wait_for_parts(_PARALLEL_UPLOADS - 1)
-            self._in_flight.append(self._pool.submit(self._upload, self._id, self._number, self._part))
+            self._in_flight.append(start_in_thread(self._upload, self._id, self._number, self._part))
         self._number += 1
         self._part = BytesIO()
 
@@ -200,7 +196,12 @@ class Upload:
             Body=body,
             **_get_checksum_field(self._algorithm, digest),
         )
-        return _Part(number, str(response["ETag"]), digest)
+        return _Part(number, self._require(response, "ETag", "upload_part"), digest)
+
+    def _require(self, response: Mapping[str, Any], field: str, operation: str) -> str:
+        if field not in response:
+            raise self._bucket.invalid_response(self._action, operation, f"it has no {field}")
+        return str(response[field])
 
 
 def put_object(bucket: Bucket, key: str, action: str, body: BytesIO, attributes: Mapping[str, Any]) -> UploadedObject:

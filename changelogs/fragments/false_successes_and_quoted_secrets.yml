@@ -1,0 +1,17 @@
+---
+security_fixes:
+  - dr_drill role - the monitoring part fails if the search for an earlier alert fails. That alert could count as the delivery.
+  - vault_generate_root module - add the option ``nodes``. A recovery no longer sends key shares to a leader that is not in the inventory.
+  - vault_snapshot_backup module - compares a new snapshot with every required destination, so that one forged manifest cannot hide a loss of data.
+  - Modules no longer quote a list that is in place of a dictionary, a part of a URL password, or credentials that Vault repeats in an error.
+  - monitoring_rules role - refuses secrets in ``monitoring_rules_labels``, ``monitoring_rules_overrides`` and ``monitoring_rules_runbook_url``.
+  - Host detection keeps reporting new findings while its log is unwritable and the queue for that log is full.
+  - A Kubernetes namespace can no longer block the roots or the renewals of other namespaces with a ConfigMap or a CertificateRequest.
+breaking_changes:
+  - fluent_bit role - the default of ``fluent_bit_local_directory`` is ``/var/lib/fluent-bit/local``. On Ubuntu, another user can write to ``/var/log``.
+  - A snapshot name may have only a number in parentheses, because zsh can run other text as a command.
+bugfixes:
+  - Old objects for which a store answers HTTP 500 no longer block backups, retention or escrow snapshots.
+  - vault_escrow_snapshot module - a failed store no longer prevents the copies in the other stores. A flagged copy no longer counts as verified.
+  - A recovery warns about a lock in the snapshot store that it cannot read.
+  - prometheus_reload module - fails if Prometheus refuses to format an expression. It treated all expressions as equal.
