@@ -70,7 +70,6 @@
     __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
     __vault_escrow_entered_shares: "{{ hostvars['localhost'].__vault_escrow_prompt.user_input | default('') | split }}"
     __vault_escrow_remote: "{{ inventory_hostname != 'localhost' }}"
-    __vault_escrow_files: "{{ [__vault_escrow_snapshot.path, __vault_escrow_snapshot.path ~ '.json'] }}"
     __vault_escrow_source: >-
       {{ [__vault_escrow_directory.path, __vault_escrow_snapshot.path | basename] | path_join if __vault_escrow_remote
       else __vault_escrow_snapshot.path }}
@@ -87,17 +86,27 @@
           register: __vault_escrow_directory
           when: __vault_escrow_remote
 
-        - name: Copy the snapshot and its manifest to the host
+        # A writer of the source directory may have replaced the files with links since they were checked.
+        - name: Copy the snapshot to the host
           ansible.builtin.copy:
-            src: "{{ item }}"
+            src: "{{ __vault_escrow_snapshot.path }}"
             dest: "{{ __vault_escrow_directory.path }}/"
             mode: "0600"
-          loop: "{{ __vault_escrow_files if __vault_escrow_snapshot.manifest else __vault_escrow_files[:1] }}"
+          diff: false
           when: __vault_escrow_remote
+
+        - name: Write the manifest on the host
+          ansible.builtin.copy:
+            content: "{{ __vault_escrow_snapshot.manifest | to_json }}"
+            dest: "{{ __vault_escrow_directory.path }}/{{ __vault_escrow_snapshot.path | basename }}.json"
+            mode: "0600"
+          diff: false
+          when: __vault_escrow_remote and __vault_escrow_snapshot.manifest is truthy
 
         - name: Create, verify and store the escrow snapshot
           custodes.security_dr.vault_escrow_snapshot:
             snapshot: "{{ __vault_escrow_source }}"
+            sha256: "{{ __vault_escrow_snapshot.sha256 }}"
             key_shares: "{{ vault_escrow_key_shares | default(__vault_escrow_entered_shares, true) }}"
             seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
             seal_options: "{{ vault_escrow_seal | default({}) }}"

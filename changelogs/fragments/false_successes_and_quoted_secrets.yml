@@ -1,6 +1,12 @@
 ---
 security_fixes:
   - dr_drill role - the monitoring part fails if the search for an earlier alert fails. That alert could count as the delivery.
+  - >-
+    dr_drill role - the test alert and the simulated miner have their own markers, ``drill-ID-alert`` and ``drill-ID-miner``. A hook, or the alert of
+    another part, could count as the delivery.
+  - vault_recovery_node_check module - the check cannot gain privileges. A local user with a false server could become root.
+  - The Vault client refuses a path with ``..``. A role ID could make a root token send a request to another endpoint.
+  - vault_escrow_snapshot module - add the option ``sha256``. The playbook no longer follows a link in place of the manifest.
   - vault_generate_root module - add the option ``nodes``. A recovery no longer sends key shares to a leader that is not in the inventory.
   - vault_snapshot_backup module - compares a new snapshot with every required destination, so that one forged manifest cannot hide a loss of data.
   - Modules no longer quote a list that is in place of a dictionary, a part of a URL password, or credentials that Vault repeats in an error.

@@ -51,6 +51,10 @@ options:
       - Path to a snapshot on this host. The source cluster (where the snapshot was taken) must use O(seal_type).
     type: path
     required: true
+  sha256:
+    description:
+      - Expected SHA-256 of O(snapshot). The module fails if the file was replaced after you chose it.
+    type: str
   key_shares:
     description:
       - Recovery key shares of the source cluster. Provide enough shares to meet the threshold. The same shares unseal
@@ -186,7 +190,7 @@ def _create(module: SecurityDrModule) -> Mapping[str, Any]:
         shares=options["key_shares"],
         seal={options["seal_type"]: {**options["seal_options"], **options["seal_credentials"]}},
         stores=[open_store(store) for store in options["stores"]],
-        **{name: options[name] for name in ("canaries", "must_not_reach", "timeout", "extra_config")},
+        **{name: options[name] for name in ("canaries", "must_not_reach", "timeout", "extra_config", "sha256")},
         binary=options["vault_binary"],
         work_directory=Path(options["work_directory"] or tempfile.gettempdir()),
         warn=module.warn,
@@ -199,6 +203,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "snapshot": {"type": "path", "required": True},
+            "sha256": {"type": "str"},
             "key_shares": {"type": "list", "elements": "str", "required": True, "no_log": True},
             "seal_type": {
                 "type": "str",

@@ -250,6 +250,13 @@ def test_request_to_the_issuer_of_a_tenant_does_not_block_the_shared_issuer() ->
     assert len(server.updates) == 2
 
 
+def test_chain_of_a_tenant_has_a_length_limit() -> None:
+    flooded = state("renewed")
+    data = flooded["secret"]["data"]
+    data["tls.crt"] = base64.b64encode(base64.b64decode(data["tls.crt"]) * 21).decode()
+    assert "more than 20 certificates" in Replay(flooded).ensure(renew=False)[0].problem
+
+
 def test_unreadable_certificate_does_not_hide_the_next_one() -> None:
     broken = state("old")
     pem = make_unreadable([(ALT_NAMES, "3003820161")] * 2).public_bytes(Encoding.PEM)

@@ -215,6 +215,8 @@ def test_missing_isolation_fault_without_effect_and_lost_alert_fail_their_parts(
         "dr_drill_logs_fault": {**fault, "commands": {**fault["commands"], "inject": ["true"]}},
         "dr_drill_fault_wait": 1,
         "dr_drill_receiver": {"type": "webhook", "url": f"{site.lab.receiver.http}/control/nothing"},
+        # The receiver also gets the hook, which must not count as the alert.
+        "dr_drill_hooks": {"start": {"url": f"{site.lab.receiver.http}/nothing"}},
         "dr_drill_alerting_objective": 2,
         "dr_drill_heartbeats": {"drill": {"url": f"{site.lab.receiver.http}/ping"}},
     }

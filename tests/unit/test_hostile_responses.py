@@ -24,10 +24,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_listing import list_pages
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultApiError, VaultConfigError
+from OpenSSL import SSL
 from unit.test_hostile_servers import MIB, open_bucket, serve
+from unit.vault.fake import FakeVault
 
 pytestmark = pytest.mark.usefixtures("clean")
 ENTITY = '<!DOCTYPE r [<!ENTITY e "x">]><r><Name>&e;</Name></r>'
@@ -151,3 +154,15 @@ def test_log_backend_sends_no_token_to_a_plain_proxy(monkeypatch: pytest.MonkeyP
     monkeypatch.setenv("no_proxy", "")
     with answer(200, b"{}") as url:
         assert backends.call_api(backends.Backend("a", "opensearch", url), "GET", "/") == {}
+
+
+@pytest.mark.parametrize("role_id", ["../../../seal", "%2e%2e/%2E%2E/seal"])
+def test_data_in_a_path_cannot_select_another_endpoint(vault: FakeVault, role_id: str) -> None:
+    with pytest.raises(VaultConfigError, match="is not a valid path"):
+        vault.client().request("POST", f"sys/locked-users/a/unlock/{role_id}")
+    assert vault.seen == []
+
+
+def test_closed_connection_does_not_hide_the_second_certificate() -> None:
+    fetch = Mock(side_effect=[SSL.SysCallError(-1, "Unexpected EOF"), ["certificate"]])
+    assert endpoints._try_fetch(Mock(key_type="RSA"), 1, fetch)[0] == ["certificate"]

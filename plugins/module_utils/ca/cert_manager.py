@@ -26,6 +26,7 @@ from .kubernetes_api import KubernetesApi, KubernetesError, build_path, get_cond
 _GROUP = "cert-manager.io"
 _POLL_SECONDS = 1.0
 _UPDATE_ATTEMPTS = 5
+_MAX_CHAIN_LENGTH = 20
 # The CA issuer does not backdate certificates, so a new certificate is not valid yet if the cluster's clock is ahead.
 _CLOCK_SKEW = timedelta(minutes=5)
 _SCHEMA = {
@@ -209,6 +210,8 @@ class CertManager:
             chain = _decode(data.get("tls.crt"), source)
             if not chain:
                 return f"The Secret {name} does not exist or contains no certificate."
+            if len(chain) > _MAX_CHAIN_LENGTH:
+                return f"{source} contains more than {_MAX_CHAIN_LENGTH} certificates."
             verdict = self._verify(chain)
             outcome.fingerprint_sha256, outcome.issuer = verdict.fingerprint_sha256, verdict.issuer
             outcome.not_after = verdict.not_after

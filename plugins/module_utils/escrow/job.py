@@ -49,6 +49,7 @@ class Request:
         work_directory: Parent directory for the data of the ephemeral nodes.
         timeout: Timeout for a single operation, in seconds.
         extra_config: HCL for both ephemeral nodes.
+        sha256: Expected checksum of `source`, if it is known.
     """
 
     source: Path
@@ -61,6 +62,7 @@ class Request:
     work_directory: Path
     timeout: float
     extra_config: str = ""
+    sha256: Optional[str] = None
     warn: Callable[[str], None] = lambda _message: None
 
     def create_node(self, directory: Path, environ: Mapping[str, str]) -> EphemeralNode:
@@ -101,6 +103,11 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
     source = describe(request.source)
     if not source["verified"]:
         raise SnapshotError(source["problem"])
+    if request.sha256 not in (None, source["sha256"]):
+        raise SnapshotError(
+            f"{request.source} has the SHA-256 {source['sha256']}, not {request.sha256}. Nothing was started. Find out "
+            "who replaced the file."
+        )
     seal_type = source["passport"]["seal_type"] or known_seal_type(source["manifest"] or {})
     if seal_type == "shamir":
         raise EscrowError(

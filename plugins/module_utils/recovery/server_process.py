@@ -21,6 +21,8 @@ from .errors import RecoveryError
 
 _TIMEOUT = 90
 """Seconds until a check is killed, for example on a file system that hangs."""
+_PR_SET_NO_NEW_PRIVS = 38
+"""From linux/prctl.h."""
 
 
 class ServerProcess(NamedTuple):
@@ -93,12 +95,16 @@ def _read_response(reader: int) -> dict[str, Any]:
 
 def _enter_sandbox(server: ServerProcess) -> None:
     proc = Path("/proc", str(server.pid))
+    libc = ctypes.CDLL(None, use_errno=True)
+    # Name resolution loads libraries from the server's mounts. Their code must not gain root through a setuid program.
+    if libc.prctl(_PR_SET_NO_NEW_PRIVS, *map(ctypes.c_ulong, (1, 0, 0, 0))):
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
     # Load this codec now. Name resolution needs it, and an import may fail inside the sandbox.
     "localhost".encode("idna")
     if not (proc / "ns/net").samefile("/proc/self/ns/net"):
         with (proc / "ns/net").open("rb") as namespace:
             # os.setns needs Python 3.12.
-            if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0):
+            if libc.setns(namespace.fileno(), 0):
                 raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
     os.chdir(proc / "cwd")
     if not (proc / "ns/mnt").samefile("/proc/self/ns/mnt"):

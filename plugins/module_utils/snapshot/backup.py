@@ -14,14 +14,13 @@ import queue
 import threading
 import time
 from collections.abc import Callable, Collection, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from functools import partial
 from typing import Any
 
-from ..host.deadline import MIN_PROGRESS_BYTES, run_within
+from ..host.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
 from ..host.files import FileError
 from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
@@ -295,9 +294,9 @@ class Upload:
 
 def scan_destinations(uploads: Sequence[Upload], now: datetime, clean: bool = True) -> None:
     """List the snapshots in all destinations simultaneously, and remove incomplete files."""
-    with ThreadPoolExecutor(max_workers=len(uploads)) as pool:
-        for _done in pool.map(lambda upload: upload.scan(now, clean), uploads):
-            pass
+    # With daemon threads, SIGTERM can end the run and record it while a store stalls.
+    for scan in [start_in_thread(upload.scan, now, clean) for upload in uploads]:
+        scan.result()
 
 
 @dataclass(frozen=True)

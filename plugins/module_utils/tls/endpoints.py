@@ -167,14 +167,19 @@ def _has_rsa_key(certificate: x509.Certificate) -> bool:
     return False
 
 
-def _try_fetch(endpoint: Endpoint, timeout: float, fetch_chain: ChainFetcher) -> tuple[Sequence[Any], str]:
+def _try_fetch(
+    endpoint: Endpoint, timeout: float, fetch_chain: ChainFetcher, retries: int = 2
+) -> tuple[Sequence[Any], str]:
     """Return the chain, and the problem to report if it is empty."""
     try:
         return fetch_chain(endpoint, timeout), f"{endpoint.name} presented no certificate."
     except TimeoutError:
         return [], f"{endpoint.name} did not respond within {timeout:g} s."
     except SSL.Error as error:
-        # A server without a certificate of the requested key type refuses the handshake.
+        # A server without a certificate of the requested key type refuses the handshake. Some servers only close the
+        # connection, but so does a server that is busy.
+        if endpoint.key_type and retries and "alert" not in _error_text(error).lower():
+            return _try_fetch(endpoint, timeout, fetch_chain, retries - 1)
         problem = f"{endpoint.name} did not complete a TLS handshake: {_error_text(error)}."
         return [], "" if endpoint.key_type else problem
     except (OSError, UnicodeError) as error:

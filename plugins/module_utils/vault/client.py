@@ -20,6 +20,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any, Optional
+from urllib.parse import unquote
 
 from ..host.deadline import convert_parser_errors, finish_in_time, require_progress
 from ..host.untrusted import DataError, ignore_redirects, limit_response
@@ -95,6 +96,9 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         Raises VaultError. If raise_exception is False, the error is raised only when there is no response.
         """
         method = method.upper()
+        # Parts of a path can come from a server, a snapshot or a manifest, and must not select another endpoint.
+        if {".", ".."} & set(unquote(url).split("/")):
+            raise VaultConfigError(f"{url.removeprefix('/v1/'):.200} is not a valid path. The request was not sent.")
         if self._namespace and not ROOT_NAMESPACE_PATH.match(url):
             kwargs["headers"] = {**(kwargs.get("headers") or {}), "X-Vault-Namespace": self._namespace}
         hooks = limit_response(get_size_limit(url))

@@ -12,7 +12,7 @@ from urllib.parse import quote
 
 from ..host.untrusted import DataError, check_types
 from .client import VaultClient
-from .errors import VaultApiError, VaultConfigError, VaultUnreachableError
+from .errors import VaultApiError, VaultUnreachableError
 from .responses import invalid_response_error
 
 
@@ -80,8 +80,5 @@ class Survey:
         time.sleep(seconds)
 
     def _request(self, method: str, path: str, **options: Any) -> dict[str, Any]:
-        # Parts of a path come from a snapshot or a manifest, and must not select another endpoint.
-        if {".", ".."} & set(path.split("/")):
-            raise VaultConfigError(f"{path} is not a valid path. The request was not sent.")
         self._sleep(0)
         return dict(self._client.request(method, quote(path), **options).get("data") or {})

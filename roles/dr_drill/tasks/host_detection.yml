@@ -1,6 +1,6 @@
 ---
 - name: Check that the emergency receiver responds
-  custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine({'marker': __dr_drill_marker, 'wait': 0}) }}"
+  custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine({'marker': __dr_drill_miner_marker, 'wait': 0}) }}"
   register: __dr_drill_receiver_check
   failed_when: __dr_drill_receiver_check.msg is defined or __dr_drill_receiver_check.problem | default('') | length > 0
 
@@ -18,7 +18,7 @@
       ansible.builtin.tempfile:
         state: directory
         path: "{{ dr_drill_host_detection_directory }}"
-        prefix: "{{ __dr_drill_marker }}-"
+        prefix: "{{ __dr_drill_miner_marker }}-"
       register: __dr_drill_miner_directory
 
     - name: Copy /bin/sleep to a file that is named like a crypto miner
@@ -60,7 +60,10 @@
     - name: Wait until the alert reaches the emergency receiver
       custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine(__dr_drill_search) }}"
       vars:
-        __dr_drill_search: {marker: "{{ __dr_drill_marker }}", since: "{{ __dr_drill_start_time | float }}", wait: "{{ dr_drill_host_detection_objective }}"}
+        __dr_drill_search:
+          marker: "{{ __dr_drill_miner_marker }}"
+          since: "{{ __dr_drill_start_time | float }}"
+          wait: "{{ dr_drill_host_detection_objective }}"
       delegate_to: localhost
       become: false
       register: __dr_drill_delivery

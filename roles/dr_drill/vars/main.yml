@@ -44,6 +44,9 @@ __dr_drill_uncleaned_nodes: >-
   {{ __dr_drill_final_health.results | rejectattr('initialized', 'defined') + __dr_drill_final_health.results | selectattr('initialized', 'defined')
   | rejectattr('initialized', 'false') if __dr_drill_owns_data else __dr_drill_nonempty_nodes }}
 __dr_drill_marker: "drill-{{ __dr_drill_start_result.drill.id }}"
+# One receiver can get the hooks and both alerts. Each search needs a text that only its own alert contains.
+__dr_drill_alert_marker: "{{ __dr_drill_marker }}-alert"
+__dr_drill_miner_marker: "{{ __dr_drill_marker }}-miner"
 __dr_drill_vault_nodes: "{{ dr_drill_vault_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
 __dr_drill_vault_addresses: "{{ groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
 # API and cluster port of every node of the production cluster.

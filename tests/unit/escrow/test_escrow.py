@@ -310,3 +310,8 @@ def test_a_failed_store_does_not_prevent_the_other_copies(source: Path, monkeypa
     with pytest.raises(FileError, match=r"Cannot process a response.*The other stores have a verified copy"):
         job.run(make_request(source, stores=stores), {})
     assert list(first.manifests) == list(second.manifests) == ["prod-escrow-20261124T020000Z.snap"]
+
+
+def test_a_replaced_source_is_refused(source: Path) -> None:
+    with pytest.raises(SnapshotError, match="Find out who replaced the file"):
+        job.run(make_request(source, sha256="0" * 64), {})

@@ -156,6 +156,10 @@ def test_hides_passwords(text: str) -> None:
     assert "XX" not in hide_credentials(text)
 
 
+def test_check_cannot_gain_privileges() -> None:
+    assert "NoNewPrivs:\t1" in server_process.run_as_server(SERVER, Path("/proc/self/status").read_text)
+
+
 def test_check_that_hangs_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server_process, "_TIMEOUT", 0.1)
     with pytest.raises(RecoveryError, match="took more than"):

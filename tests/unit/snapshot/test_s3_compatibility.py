@@ -265,3 +265,9 @@ def test_upload_without_an_id_is_an_error_of_the_store(client: Any, stub: Stubbe
     stub.add_response("create_multipart_upload", {})
     with pytest.raises(FileError, match="it has no UploadId"), make_store(client).writer(NAME) as writer:
         writer.write(bytes(s3_upload.PART + 1))
+
+
+def test_key_outside_the_prefix_does_not_make_the_bucket_look_empty(client: Any, stub: Stubber) -> None:
+    stub.add_response("list_objects_v2", {"IsTruncated": False, "Contents": [{**make_entry(NAME), "Key": "%76ault"}]})
+    with pytest.raises(FileError, match="does not begin with the prefix"):
+        make_store(client).list_snapshots()

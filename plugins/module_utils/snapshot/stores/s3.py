@@ -113,6 +113,9 @@ class S3Store:
         ):
             self.clock_offset = seconds_until(page.get("ResponseMetadata", {}).get("HTTPHeaders", {}).get("date"))
             for entry in page.get("Contents", ()):
+                if not entry["Key"].startswith(self._bucket.prefix):
+                    reason = f"the key {entry['Key']!r:.100} does not begin with the prefix"
+                    raise self._bucket.invalid_response("list the snapshots", "list_objects_v2", reason)
                 objects[entry["Key"][len(self._bucket.prefix) :]] = entry
         self.ignored_names = find_ignored_names(objects)
         return sort_newest_first(
