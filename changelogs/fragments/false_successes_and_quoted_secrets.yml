@@ -7,6 +7,8 @@ security_fixes:
   - vault_recovery_node_check module - the check cannot gain privileges. A local user with a false server could become root.
   - The Vault client refuses a path with ``..``. A role ID could make a root token send a request to another endpoint.
   - vault_escrow_snapshot module - add the option ``sha256``. The playbook no longer follows a link in place of the manifest.
+  - vault_raft_restore module - refuses several active nodes even if their cluster IDs differ. A compromised standby could discard the restore.
+  - The error page of a proxy no longer counts as Vault's answer that a token is revoked or that a list is empty.
   - vault_generate_root module - add the option ``nodes``. A recovery no longer sends key shares to a leader that is not in the inventory.
   - vault_snapshot_backup module - compares a new snapshot with every required destination, so that one forged manifest cannot hide a loss of data.
   - Modules no longer quote a list that is in place of a dictionary, a part of a URL password, or credentials that Vault repeats in an error.

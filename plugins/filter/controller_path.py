@@ -16,7 +16,7 @@ version_added: 1.0.0
 description:
   - By default, modules resolve relative paths against the playbook directory, which is inside the installed collection.
     This filter uses the directory in which you started C(ansible-playbook) instead.
-  - The filter also expands C(~). An empty path stays empty.
+  - The filter also expands C(~). An empty path stays empty. A URL is an error.
 author: the custodes.security_dr authors (@custodes)
 options:
   _input:
@@ -42,6 +42,9 @@ def controller_path(path: str) -> str:
     """Return the absolute path. A trailing slash stays, because it marks a directory."""
     if not path:
         return ""
+    if "://" in str(path):
+        # An error about the missing file would show the credentials of the URL, in a form that no pattern recognizes.
+        raise ValueError("Cannot use a URL as a path on the controller. Download the file, and use its path.")
     resolved = Path(os.environ.get("PWD") or Path.cwd(), Path(str(path)).expanduser())
     return f"{resolved}/" if path.endswith("/") else str(resolved)
 

@@ -15,16 +15,18 @@ import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import takewhile
-from typing import Any, NamedTuple
+from typing import Any
 from urllib.parse import unquote
 
 from . import secret_patterns as patterns
 from .host.untrusted import load_json
 from .secret_patterns import skip
+from .url_parts import Url
 
 HIDDEN = "(hidden)"
 MIN_SECRET_LENGTH = 4
 """A shorter value is not masked in messages, because it would match parts of ordinary words."""
+
 _REFERENCE = ("env://", "file://", "${", HIDDEN)
 _COMMAND_OPTIONS = frozenset({"command", "commands"})
 _OPAQUE_OPTIONS = _COMMAND_OPTIONS | {"query", "role_id", "config", "validation_config", "extra_config", "unit"}
@@ -33,36 +35,9 @@ _RESULT_OPTIONS = {"snapshot", "node_checks", "earlier_plan", "origin_responses"
 _TEXT_RESULTS = {"msg", "exception", "problem", "problems", "summary", "description", "detail", "instance", "diff"}
 
 
-class _Url(NamedTuple):
-    """The parts of a URL, each with its delimiter. Unlike urlsplit, the parser accepts any text."""
-
-    scheme: str
-    user_info: str
-    host: str
-    path: str
-    query: str
-
-    @classmethod
-    def parse(cls, url: str) -> _Url:
-        """Split a URL. The scheme is optional, and the password may contain delimiters."""
-        scheme = match[0] if (match := re.match(r"[\w+.-]+://", url)) else ""
-        rest, end = url[len(scheme) :], 0
-        authority = re.split(r"[/?#]", rest)[0]
-        if "@" in rest and not re.fullmatch(patterns.HOST, authority):
-            has_host = "@" in authority and re.fullmatch(patterns.HOST, authority.rpartition("@")[2])
-            end = (authority if has_host else rest).rindex("@") + 1
-        # In user:123/word@host and user:a@b/word@host, the beginning of the password looks like a port or a host.
-        match = re.match(r"[^/?#:\[]*:[^/?#]*/(?![a-z._-]*\d{0,2}/)[^?#]*[^/?#]@", rest)
-        end = max(end, match.end() if match else 0)
-        user_info, rest = rest[:end], rest[end:]
-        host = re.split(r"[/?#]", rest)[0]
-        path = re.split(r"[?#]", rest[len(host) :])[0]
-        return cls(scheme, user_info, host, path, rest[len(host) + len(path) :])
-
-
 def hide_url(url: str) -> str:
     """Return the scheme, host and port of a URL, with a placeholder for each other part that the URL has."""
-    parts = _Url.parse(url)
+    parts = Url.parse(url)
     rest = parts.path + parts.query
     return (
         f"{parts.scheme}{HIDDEN + '@' if parts.user_info else ''}{parts.host}"
@@ -91,10 +66,9 @@ def describe_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str,
     Unknown options, free dictionaries, commands and free text are hidden. A URL keeps its scheme, host and port.
     """
     rules = {alias: rule for name, rule in spec.items() for alias in (name, *rule.get("aliases", ()))}
-    return {
-        name: _describe(name, rules[name], value) if name in rules else HIDDEN  # A misspelled option may be a secret.
-        for name, value in params.items()
-    }
+    known = {name: _describe(name, rules[name], value) for name, value in params.items() if name in rules}
+    # A misspelled option may be a secret. So may its name, if a space is missing as in {token:VALUE}.
+    return {**known, **{re.split(r"[^\w.-]", str(name))[0]: HIDDEN for name in params if name not in rules}}
 
 
 def _describe(name: str, rule: Mapping[str, Any], value: Any) -> Any:
@@ -131,7 +105,7 @@ class Redactor:
                     self._in_text.update(dict.fromkeys((secret, unquote(secret), repr(secret)[1:-1]), HIDDEN))
         self._in_text.update(self._in_data)
 
-    def _add_url(self, url: _Url) -> list[str]:
+    def _add_url(self, url: Url) -> list[str]:
         if url.user_info:
             self._in_data[url.user_info + url.host] = f"{HIDDEN}@{url.host}"
         if len(url.query) > 1:
@@ -163,8 +137,9 @@ class Redactor:
         text = re.sub(r"((?i:basic) +)?([A-Za-z0-9+/]{6,})={0,2}", self._hide_basic_credentials, text)
         for beginning, replacement in self._url_beginnings.items():
             text = re.sub(rf"{re.escape(beginning)}[^\s\"']*(?<![.,:;)])", replacement.replace("\\", ""), text)
+        text = re.sub(patterns.ENCODED_PEM, HIDDEN, re.sub(patterns.PRIVATE_KEY_BODY, HIDDEN, text))
         text = re.sub(f"{patterns.VAULT_TOKEN}|{patterns.REJECTED_HEADER}", HIDDEN, _replace(text, self._in_text))
-        text = re.sub(patterns.URL, lambda url: _hide_user_info(_Url.parse(url[0])), text)
+        text = re.sub(patterns.URL, lambda url: _hide_user_info(Url.parse(url[0])), text)
         return re.sub(r"(?<=://)[^\s/\"']+@", f"{HIDDEN}@", text)
 
     def result(self, value: Any, key: str = "") -> Any:
@@ -201,7 +176,7 @@ def hide_in_file(content: str, *, is_message: bool = False) -> str:
     content = _hide_spans(content, _find_whole_values(content, is_message))
     content = _hide_spans(content, _find_short_values(content, is_message))
     return re.sub(
-        patterns.URL, lambda url: hide_url(url[0]) if _may_hold_secret(_Url.parse(url[0])) else url[0], content
+        patterns.URL, lambda url: hide_url(url[0]) if _may_hold_secret(Url.parse(url[0])) else url[0], content
     )
 
 
@@ -260,11 +235,11 @@ def _find_whole_values(text: str, is_message: bool) -> Iterator[tuple[int, int]]
             yield start, end
 
 
-def _hide_user_info(url: _Url) -> str:
+def _hide_user_info(url: Url) -> str:
     return "".join(url._replace(user_info=url.user_info and f"{HIDDEN}@"))
 
 
-def _may_hold_secret(url: _Url) -> bool:
+def _may_hold_secret(url: Url) -> bool:
     return bool(url.user_info or url.query.startswith("?") or re.search(patterns.PATH_TOKEN, url.path))
 
 
@@ -279,7 +254,8 @@ def _walk(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], 
     """Yield each string and integer as text, with the keys that lead to it."""
     if isinstance(value, Mapping):
         for name, item in value.items():
-            yield from _walk(item, (*path, str(name)))
+            # YAML reads {token:VALUE} as a key without a value.
+            yield from _walk(name, path) if item is None and ":" in str(name) else _walk(item, (*path, str(name)))
     elif isinstance(value, (list, tuple)):
         for previous, item in zip((None, *value), value):
             yield from _walk(item, path)
@@ -298,9 +274,9 @@ def _is_url(name: str, text: str) -> bool:
     return bool(re.match(r"[\w+.-]+://", text) or re.fullmatch(patterns.URL_OPTION, name))
 
 
-def _find_urls(name: str, text: str) -> list[_Url]:
+def _find_urls(name: str, text: str) -> list[Url]:
     urls = [text] if _is_url(name, text) and "\n" not in text else re.findall(patterns.URL, text)
-    return [_Url.parse(url) for url in urls if not url.startswith(_REFERENCE)]
+    return [Url.parse(url) for url in urls if not url.startswith(_REFERENCE)]
 
 
 def _unescape(text: str) -> Iterator[str]:

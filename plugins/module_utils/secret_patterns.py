@@ -63,6 +63,8 @@ PRIVATE_KEY_BODY = (
     r"(?<=PRIVATE KEY-----)(?:(?:\s|\\n)*[A-Za-z\d+/=]{40,})+"
     r"(?:(?:\s|\\n)+[A-Za-z\d+/=]{1,39}(?=(?:\s|\\n)*-----END ))?"
 )
+# A kubeconfig has its key in this form: "-----BEGIN" and the rest of the PEM file in Base64.
+ENCODED_PEM = r"LS0tLS1CRUdJTi[A-Za-z\d+/=]+"
 # A trace begins a line or follows JSON, and PS4 can add any text after the plus sign. "+--" is the border of a table.
 TRACE_START = r"(?<![^\r\n}])\+(?![-=])"
 # If a command prints no final line break, the next trace begins in the middle of a line.

@@ -92,6 +92,10 @@ from urllib.error import HTTPError
 
 from ansible.module_utils.urls import open_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.deadline import (
+    SlowResponseError,
+    finish_in_time,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import hide_url
 
@@ -115,7 +119,10 @@ def main() -> None:
     def action() -> dict[str, object]:
         if module.check_mode:
             return {"changed": False}
-        status = _send(module.params)
+        try:
+            status = finish_in_time(lambda: _send(module.params), module.params["timeout"])
+        except SlowResponseError as error:
+            raise CustodesError(f"Cannot use the response of {hide_url(module.params['url'])}: {error}.") from None
         if status not in module.params["status_codes"]:
             advice = "Check the url and headers options, and the log of that server."
             module.fail_json(msg=f"{hide_url(module.params['url'])} returned HTTP {status}. {advice}", status=status)

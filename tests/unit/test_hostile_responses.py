@@ -15,6 +15,7 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_delivery import DeliveryTest
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http, Prometheus
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
@@ -25,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.erro
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_listing import list_pages
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultApiError, VaultConfigError
@@ -166,3 +168,14 @@ def test_data_in_a_path_cannot_select_another_endpoint(vault: FakeVault, role_id
 def test_closed_connection_does_not_hide_the_second_certificate() -> None:
     fetch = Mock(side_effect=[SSL.SysCallError(-1, "Unexpected EOF"), ["certificate"]])
     assert endpoints._try_fetch(Mock(key_type="RSA"), 1, fetch)[0] == ["certificate"]
+
+
+@pytest.mark.parametrize("status", [403, 404])
+def test_error_page_of_a_proxy_is_not_an_answer_of_vault(status: int) -> None:
+    with answer(status, b"<html>") as url, pytest.raises(VaultConfigError, match="not from Vault"):
+        operator.revoke(VaultClient(Connection(url), "token"))
+
+
+def test_alert_with_an_invalid_annotation_is_still_firing() -> None:
+    alerts = [{"labels": {"alertname": "Watchdog"}}, {"labels": {"alertname": "Sealed"}, "annotations": {"a": None}}]
+    assert len(Alertmanager(lambda *_request: (200, json.dumps(alerts)), "http://a").list_active_alerts()) == 2

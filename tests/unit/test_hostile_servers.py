@@ -106,15 +106,6 @@ def test_negative_chunk_size_raises_only_the_errors_of_the_client(name: str) -> 
             CLIENTS[name](url)
 
 
-@pytest.mark.parametrize("name", CLIENTS)
-def test_crafted_content_type_raises_only_the_errors_of_the_client(name: str) -> None:
-    response = (
-        b"HTTP/1.1 200 X\r\nContent-Type: multipart/mixed; boundary*=a; boundary*0=b\r\nContent-Length: 0\r\n\r\n"
-    )
-    with serve(lambda peer: peer.sendall(response)) as url, suppress(CustodesError):
-        CLIENTS[name](url)
-
-
 @pytest.mark.parametrize("name", ["vault", "step_ca", "kubernetes"])
 def test_response_that_is_compressed_twice_is_refused(name: str) -> None:
     response = b"HTTP/1.1 200 X\r\nContent-Encoding: gzip, gzip\r\nContent-Length: 0\r\n\r\n"

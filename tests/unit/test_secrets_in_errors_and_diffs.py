@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
@@ -21,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.redaction imp
     Redactor,
     find_inline_secrets,
     hide_in_file,
+    hide_url,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import Bucket
@@ -203,3 +205,31 @@ def test_list_in_place_of_a_dictionary_is_not_quoted(capsys: pytest.CaptureFixtu
 )
 def test_finding_masks_the_password(line: str) -> None:
     assert "Sesame" not in mask_command(line)
+
+
+def test_secret_in_the_name_of_an_option_is_hidden(capsys: pytest.CaptureFixture[str]) -> None:
+    module, store = Runner(capsys, "vault_snapshot_store_info"), {**STORE, "session_token:Sesame": None}
+    assert "Unsupported parameters" in module.fails(stores=[store])["msg"]
+    assert "Sesame" not in module.output
+    assert find_inline_secrets({"vault": {"token:Sesame": None}}) == ["vault"]
+
+
+@pytest.mark.parametrize("url", ["https://bob@corp.com:Sesame#1@host", "https://bob:x@Sesame#y@host"])
+def test_password_is_not_taken_for_the_host(url: str) -> None:
+    assert hide_url(url) == "https://(hidden)@host"
+
+
+@pytest.mark.parametrize("key", [f"-----BEGIN PRIVATE KEY-----\n{'Sesame' * 10}", "LS0tLS1CRUdJTiSesame"])
+def test_message_hides_a_private_key(key: str) -> None:
+    assert "Sesame" not in Redactor(None).text(f"File does not exist: {key}")
+
+
+def test_password_in_place_of_a_credential_name_is_hidden(tmp_path: Path) -> None:
+    (path := tmp_path / "config.json").write_text('{"password_credential": "Sesame!"}')
+    with pytest.raises(ConfigError, match=r"credentials/\(hidden\) \(set by"):
+        read_config(str(path), {})
+
+
+def test_url_in_place_of_a_path_is_not_quoted() -> None:
+    with pytest.raises(ValueError, match=r"^Cannot use a URL as a path"):
+        controller_path("https://bucket/a.snap?X-Amz-Signature=Sesame")

@@ -41,7 +41,9 @@ def main(
     try:
         return int(options.start(options, os.environ if environ is None else environ, out or sys.stdout))
     except ConfigError as error:
-        (err or sys.stderr).write(f"custodes {options.command}: {error}\n")
+        from ..redaction import Redactor  # noqa: PLC0415 - a successful run does not need it
+
+        (err or sys.stderr).write(f"custodes {options.command}: {Redactor(None).text(str(error))}\n")
         return EXIT_USAGE
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import pwd
+import re
 import stat
 from collections.abc import Mapping
 from typing import Any, Optional
@@ -83,7 +84,8 @@ def _read_credential(directory: str, option: str, name: Any) -> str:
         from ..redaction import HIDDEN, looks_like_token  # noqa: PLC0415 - a successful run does not need it
 
         reason = explain(error)
-        if looks_like_token(name):  # The option may hold the secret instead of its name.
+        # The option may hold the secret instead of its name.
+        if looks_like_token(name) or re.search(r"[^\w.-]", name):
             path, reason = os.path.join(directory, HIDDEN), reason.replace(name, HIDDEN)
         raise ConfigError(
             f"Cannot read {path} (set by {option}): {reason}. The service needs a LoadCredential= line for this "

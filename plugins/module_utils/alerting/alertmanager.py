@@ -92,8 +92,8 @@ class Secrets:
             )
         if not re.fullmatch(r"[A-Za-z0-9_-][A-Za-z0-9_.-]*", str(name)):
             raise AlertingError(
-                f"{owner} uses the secret name {name!r:.60}, which is not a valid file name: use letters, digits, _, "
-                "- and ."
+                f"{owner} uses a secret name that is not a valid file name: use letters, digits, _, - and . If the "
+                "option holds the secret itself, move it to the secrets option, and use its name."
             )
         if name not in self._values:
             defined_names = ", ".join(sorted(self._values)) or "none"

@@ -55,7 +55,7 @@ class Alertmanager:
         """Return labels, annotations and startsAt of firing alerts that are neither silenced nor inhibited.
 
         With `inhibited`, the list includes the inhibited alerts.
-        Invalid alerts are left out. Raises AlertingError if the request fails or if all alerts are invalid.
+        Alerts with invalid labels are left out. Raises AlertingError if the request fails or if none is left.
         """
         query = f"active=true&silenced=false&inhibited={str(inhibited).lower()}&unprocessed=true"
         status, body = self._send("GET", f"/api/v2/alerts?{query}")
@@ -64,7 +64,11 @@ class Alertmanager:
             raise AlertingError(
                 f"{self._url}/api/v2/alerts returned HTTP {status} without a list of alerts: {body.strip()[:200]!r}."
             )
-        valid_alerts = [alert for alert in alerts if _is_alert(alert)]
+        # An alert with valid labels is firing, even if its other fields are invalid.
+        reduced = (
+            one if _is_alert(one) or not isinstance(one, dict) else {"labels": one.get("labels")} for one in alerts
+        )
+        valid_alerts = list(filter(_is_alert, reduced))
         if alerts and not valid_alerts:
             raise AlertingError(f"{self._url}/api/v2/alerts returned only invalid alerts: {body.strip()[:200]!r}.")
         for alert in valid_alerts:

@@ -81,7 +81,7 @@ class KubernetesApi:
             status, data = self._send(method, path, body)
             if status in (200, 201):
                 return load_json(data, schema)
-        except (urllib3.exceptions.HTTPError, HTTPException, OSError, DataError) as error:
+        except (urllib3.exceptions.HTTPError, HTTPException, OSError, ValueError) as error:
             cause = getattr(error, "reason", None) or error
             kind = InvalidResponseError if isinstance(error, DataError) else KubernetesError
             raise kind(f"{failure}: {cause}. Check the connection options and the API server.") from None

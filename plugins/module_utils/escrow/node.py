@@ -20,7 +20,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, Optional
 
-from ..host.directories import Directory, open_directory
+from ..host.directories import Directory, open_path
 from ..host.files import FileError, explain, new_file
 from ..host.paths import discard_tree, make_directory, make_temporary_directory, open_file, remove_tree
 from ..vault.client import VaultClient
@@ -49,7 +49,7 @@ def temporary_directory(parent: Path) -> Iterator[Path]:
         FileError: The directory cannot be created or removed.
     """
     try:
-        with open_directory(parent) as parent_directory:
+        with open_path(parent, protected=True) as parent_directory:
             for name in parent_directory.names():
                 if name.startswith(PREFIX):
                     _remove_unless_in_use(parent_directory, name)

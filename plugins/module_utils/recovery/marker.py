@@ -32,7 +32,7 @@ _WRAPPED_REQUESTS = (("POST", "sys/wrapping/wrap", {"marker": "1"}), ("GET", "sy
 
 def create_marker(nodes: Sequence[VaultClient], directory: Path, now: float) -> str:
     """Create a marker and save it. Return the reason if that is not possible, or an empty string. Raises FileError."""
-    leader = _find_active(nodes)[0]
+    leader, *others = _find_active(nodes)
     marker: dict[str, object] = {}
     for method, path, body in _WRAPPED_REQUESTS:
         try:
@@ -40,7 +40,8 @@ def create_marker(nodes: Sequence[VaultClient], directory: Path, now: float) -> 
             check_types(response, {"wrap_info": {"token": str, "ttl": int}})
             token, ttl = ((response.get("wrap_info") or {}).get(name) for name in ("token", "ttl"))
             # The absence of the marker proves something only if the same lookup finds it now.
-            if token and ttl and _exists(leader, token):
+            # If several nodes claim to be the leader, the first could invent a token that the real one never had.
+            if token and ttl and all(_exists(node, token) for node in (leader, *others)):
                 # Half of the lifetime is a margin for clocks that differ.
                 marker = {"token": token, "reliable_until": now + min(ttl, TTL) / 2}
                 break

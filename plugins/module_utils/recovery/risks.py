@@ -12,7 +12,7 @@ from ..schema import sanitize
 from ..snapshot.key_check import shares_match
 from ..snapshot.manifest import known_dependencies
 from ..snapshot.passport import get_passport, secret_leases
-from ..text import escape_line
+from ..text import escape_line, shorten_output
 from ..times import format_time, parse_time
 from .report import RUNBOOK, duration
 
@@ -152,7 +152,9 @@ def _check_plugins(passport: Mapping[str, Any], dependencies: Mapping[str, Any],
             mount["path"] for mount in dependencies["mounts"] if mount["running_sha256"] == plugin["sha256"] != ""
         ]
         requirement = f"{plugin['oci_image'] or plugin['command']} with the SHA-256 {plugin['sha256']}"
-        impact = f" Without the plugin, these mounts are unavailable: {', '.join(mounts)}." if mounts else ""
+        # A manifest can list each mount for each plugin, and the size of a record is limited.
+        shown = shorten_output(", ".join(mounts), 300)
+        impact = f" Without the plugin, these mounts are unavailable: {shown}." if mounts else ""
         for problem, names in _group_results(hosts, "plugins", index).items():
             message = f"The plugin {name} cannot start on {names}: {problem}. Install {requirement}.{impact}"
             yield Risk(

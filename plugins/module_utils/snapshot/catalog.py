@@ -196,8 +196,9 @@ def list_copies(stores: Sequence[Store], name: str | None = None) -> tuple[list[
 def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
     try:
         return store.list_snapshots()
-    except (RefusedError, ListingLimitError) as refusal:
-        if name is None:
+    except StoreError as refusal:
+        # One key that the service cannot list must not block a request by name.
+        if name is None or not (isinstance(refusal, (RefusedError, ListingLimitError)) or has_responded(refusal)):
             raise
         try:
             return [store.look_up(name)]

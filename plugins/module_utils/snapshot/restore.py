@@ -173,8 +173,8 @@ def _describe_read_timeout(leader: VaultClient) -> str:
 def _find_leader(client: VaultClient, nodes: Sequence[VaultClient], sleep: Callable[[float], None]) -> VaultClient:
     distinct = {node.connection.url.rstrip("/"): node for node in reversed(nodes)}
     state = read_settled_cluster(list(distinct.values())[::-1], sleep)
-    active = [node for node in state.nodes if node.http_status == 200]
-    leaders = [node.url for node in active if node.cluster_id == active[0].cluster_id]
+    # Count the leaders of every cluster ID, because a compromised standby can report any ID.
+    leaders = [node.url for node in state.nodes if node.http_status == 200]
     if len(leaders) > 1:
         raise VaultConfigError(
             f"Cannot restore: several nodes report that they are the leader ({', '.join(leaders)}). No snapshot was "

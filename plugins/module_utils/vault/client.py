@@ -230,7 +230,10 @@ class VaultClient:
             return self.request("GET", path)
         except VaultUnreachableError:
             raise
-        except VaultError:
+        except VaultError as error:
+            # These come from a proxy, so they say nothing about the server.
+            if getattr(error, "status", None) in (502, 504):
+                raise
             return None
 
     def leader_address(self) -> str:

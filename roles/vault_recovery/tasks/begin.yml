@@ -31,7 +31,7 @@
         msg: "{{ __vault_recovery_string_vars | join(' and ') }} must be a list. -e NAME=VALUE always sets a string, so use a variables file or JSON."
       - violated: "{{ __vault_recovery_unknown_options | length > 0 }}"
         msg: >-
-          vault_recovery_auth has unknown options: {{ __vault_recovery_unknown_options | join(', ') }}.
+          vault_recovery_auth has unknown options: {{ __vault_recovery_unknown_options | map('regex_replace', '[:=].*', '') | join(', ') }}.
           Valid options are {{ __vault_recovery_auth_options | join(', ') }}.
 
 - name: Lock the recovery directory and start the journal

@@ -12,7 +12,7 @@
       - vault_server_install_method != 'binary' or vault_server_binary | length > 0
       - (vault_server_tls_cert | length > 0) == (vault_server_tls_key | length > 0)
       # The error about a missing file would show the key.
-      - "'PRIVATE KEY-----' not in vault_server_tls_cert ~ vault_server_tls_key"
+      - "'PRIVATE KEY-----' not in vault_server_tls_cert ~ vault_server_tls_key ~ vault_server_ca_cert"
       # Any other URL would be treated as a path, and the error would show its credentials.
       - "[__vault_server_archive, vault_server_kms_plugin.archive | default('')] | select('search', '://') | reject('match', 'https?://') | list == []"
     quiet: true
@@ -20,7 +20,8 @@
       Cannot deploy Vault: a required option is missing or invalid. Nothing was changed. Each host has to be in the
       group {{ vault_server_group }} and needs vault_api_addr (https://HOST:PORT). The installation method 'archive' needs
       vault_server_archive and vault_server_checksum (sha256:…). The method 'binary' needs vault_server_binary. Set both
-      vault_server_tls_cert and vault_server_tls_key to paths, or set neither. The URL of an archive must start with https:// or http://.
+      vault_server_tls_cert and vault_server_tls_key to paths, or set neither. vault_server_ca_cert is a path too.
+      The URL of an archive must start with https:// or http://.
 
 # Each node's configuration contains the addresses of all nodes. The role also queries all nodes before and after each
 # restart.

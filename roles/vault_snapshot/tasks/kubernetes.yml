@@ -48,6 +48,8 @@
         src: cronjob.yml.j2
         dest: "{{ vault_snapshot_kubernetes_manifest | custodes.security_dr.controller_path }}"
         mode: "0644"
+      # The previous manifest may contain secrets.
+      diff: false
   always:
     - name: Remove the temporary directory
       ansible.builtin.file:

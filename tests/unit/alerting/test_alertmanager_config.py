@@ -183,7 +183,7 @@ def test_inhibit_rules_name_existing_alerts() -> None:
             with_receiver(type="pagerduty", key_secret="pdd"),
             "uses the secret pdd, which does not exist. Defined secrets: empty, jsm, lines, pd",
         ),
-        (with_receiver(type="pagerduty", key_secret="../x"), "which is not a valid file name"),
+        (with_receiver(type="pagerduty", key_secret="../x"), "a secret name that is not a valid file name"),
         (with_receiver(type="pagerduty", key_secret="empty"), "needs the secret empty, which is empty"),
         (with_receiver(type="slack", url_secret="pd"), "receiver x: pd is not an http:// or https:// URL"),
         (with_receiver(type="webhook", url="hook.example.com"), "receiver x: url is not an http://"),

@@ -45,6 +45,13 @@ def test_remaining_marker_fails_the_recovery_and_the_next_run_restores_again(vau
     assert templar.evaluate_conditional(load("tasks/fail.yml")[0]["when"])
 
 
+def test_marker_that_only_a_false_leader_knows_is_not_a_proof(vault: FakeVault, run: Runner) -> None:
+    node(vault, OTHER, 200)
+    vault.on("POST", WRAP, WRAPPED).on("GET", PEERS, WRAPPED)
+    vault.on("POST", LOOKUP, {}, at=OTHER).on("POST", LOOKUP, REMOVED.body, REMOVED.status, at=URL)
+    assert "no valid wrapping token" in run(state="created")["problem"]
+
+
 def test_removed_marker_is_a_proof_until_it_may_have_expired(vault: FakeVault, run: Runner, tmp_path: Path) -> None:
     create(vault, run, REMOVED)
     assert run(state="checked")["problem"] == ""

@@ -175,3 +175,9 @@ def test_recovery_stops_unless_an_audit_device_works(other_device: str | None, s
 def test_failure_to_load_the_restored_keys_is_not_explained_with_guesses() -> None:
     problem = "https://vault-3:8200 failed to load the restored keys and cannot decrypt its data."
     assert explain_failure(problem, KMS, [{"item": "the nodes"}]) == problem
+
+
+def test_manifest_cannot_multiply_the_size_of_the_risks() -> None:
+    mounts, plugins = [{"path": "p" * 500, "running_sha256": "a"}] * 256, [{"name": "a", "sha256": "a"}] * 256
+    risks = find_risks(recorded(mounts=mounts, plugins=plugins), {"n1": {"plugins": ["missing"] * 256}}, {}, NOW)
+    assert 50_000 < len(str(risks)) < 500_000

@@ -220,3 +220,13 @@ def test_opens_a_store_from_its_options() -> None:
 def test_error_names_invalid_options(options: dict[str, object], message: str) -> None:
     with pytest.raises(FileError, match=message):
         open_store(options)
+
+
+def test_listing_has_a_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(filesystem, "MAX_ENTRIES", 1)
+    store = filesystem.FilesystemStore(str(tmp_path))
+    put(store, OLD_NAME)
+    assert len(store.list_snapshots()) == 1
+    put(store, NEW_NAME)
+    with pytest.raises(FileError, match="more than 1 entries"):
+        store.list_snapshots()

@@ -154,8 +154,11 @@ class TestPreconditions:
         assert inspect_target(vault.client(), HEALTH["cluster_id"], [vault.client()]).url == URL
         assert {request.node for request in vault.seen} == {URL}
 
-    def test_does_not_send_while_two_nodes_are_active(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
-        node(cluster, URL, 200)
+    @pytest.mark.parametrize("cluster_id", [HEALTH["cluster_id"], "invented"])
+    def test_does_not_send_while_two_nodes_are_active(
+        self, cluster: FakeVault, path: Path, clock: Clock, cluster_id: str
+    ) -> None:
+        node(cluster, URL, 200, cluster_id=cluster_id)
         nodes = [cluster.client(URL), cluster.client(OTHER)]
         with pytest.raises(VaultConfigError, match="several nodes report that they are the leader") as caught:
             restore(cluster.client(OTHER, TOKEN), path, True, 600.0, 5.0, clock.sleep, clock.monotonic, nodes=nodes)

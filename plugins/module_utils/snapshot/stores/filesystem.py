@@ -12,12 +12,13 @@ import stat
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from datetime import timedelta
+from itertools import islice
 from pathlib import Path
 from typing import IO, Any
 
 from ...host.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
 from ...host.paths import make_directory, remove_file
-from ..errors import RefusedError, StoreError
+from ..errors import ListingLimitError, RefusedError, StoreError
 from ..manifest import read_manifest
 from ..names import SUFFIX, taken_at
 from .base import (
@@ -30,6 +31,8 @@ from .base import (
     sort_newest_first,
 )
 
+MAX_ENTRIES = 250_000
+"""Limit for the files in the directory. A listed snapshot needs about 2 KiB of memory."""
 _CHUNK = 1024 * 1024
 
 
@@ -82,7 +85,13 @@ class FilesystemStore:
     def list_snapshots(self) -> list[StoredSnapshot]:
         try:
             with os.scandir(self._directory) as entries:
-                files = {entry.name: entry for entry in entries if entry.is_file(follow_symlinks=False)}
+                files = {
+                    entry.name: entry for entry in islice(entries, MAX_ENTRIES) if entry.is_file(follow_symlinks=False)
+                }
+                if next(entries, None):
+                    raise ListingLimitError(
+                        f"Cannot list {self._directory}: it has more than {MAX_ENTRIES} entries. Remove some."
+                    )
             self.ignored_names = find_ignored_names(files)
             snapshots = []
             for name, entry in files.items():
