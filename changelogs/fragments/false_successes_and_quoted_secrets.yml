@@ -14,7 +14,9 @@ security_fixes:
   - Modules no longer quote a list that is in place of a dictionary, a part of a URL password, or credentials that Vault repeats in an error.
   - monitoring_rules role - refuses secrets in ``monitoring_rules_labels``, ``monitoring_rules_overrides`` and ``monitoring_rules_runbook_url``.
   - Host detection keeps reporting new findings while its log is unwritable and the queue for that log is full.
-  - A Kubernetes namespace can no longer block the roots or the renewals of other namespaces with a ConfigMap or a CertificateRequest.
+  - A Kubernetes namespace can no longer block the roots of other namespaces with a ConfigMap.
+  - vault_recovery_postcheck module - add the option ``nodes``, so that the checks never run in another cluster.
+  - vault_server role - requires ``vault_server_checksum`` for a binary on the host that another user can write to.
 breaking_changes:
   - fluent_bit role - the default of ``fluent_bit_local_directory`` is ``/var/lib/fluent-bit/local``. On Ubuntu, another user can write to ``/var/log``.
   - A snapshot name may have only a number in parentheses, because zsh can run other text as a command.
@@ -23,3 +25,4 @@ bugfixes:
   - vault_escrow_snapshot module - a failed store no longer prevents the copies in the other stores. A flagged copy no longer counts as verified.
   - A recovery warns about a lock in the snapshot store that it cannot read.
   - prometheus_reload module - fails if Prometheus refuses to format an expression. It treated all expressions as equal.
+  - vault_server role - restarts no running node if no node responds. It could leave every node sealed.

@@ -255,7 +255,8 @@ def _walk(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], 
     if isinstance(value, Mapping):
         for name, item in value.items():
             # YAML reads {token:VALUE} as a key without a value.
-            yield from _walk(name, path) if item is None and ":" in str(name) else _walk(item, (*path, str(name)))
+            is_assignment = item is None and re.search("[:=]", str(name))
+            yield from _walk(name, path) if is_assignment else _walk(item, (*path, str(name)))
     elif isinstance(value, (list, tuple)):
         for previous, item in zip((None, *value), value):
             yield from _walk(item, path)

@@ -31,6 +31,11 @@ options:
     description: Description of the snapshot, as returned by M(custodes.security_dr.vault_raft_snapshot_find).
     type: dict
     default: {}
+  nodes:
+    description: Addresses of all cluster nodes. The module queries the leader only if its address is in this list.
+    type: list
+    elements: str
+    default: []
   started_at:
     description: Start time of the recovery, in ISO 8601 format. Leases issued after this time are not from the
       snapshot.
@@ -84,6 +89,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "snapshot": {"type": "dict", "default": {}},
+            "nodes": {"type": "list", "elements": "str", "default": []},
             "started_at": {"type": "str", "required": True},
             "check_databases": {"type": "bool", "default": True},
         }
@@ -92,7 +98,8 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         with module.session() as client:
-            result = Postcheck(Survey(avoid_standby_reads(client), 60), options["snapshot"]).run(
+            leader = client.for_listed_leader(options["nodes"], 30) if options["nodes"] else avoid_standby_reads(client)
+            result = Postcheck(Survey(leader, 60), options["snapshot"]).run(
                 parse_time(options["started_at"]),
                 namespaces=read_health(client).product == OPENBAO,
                 databases=options["check_databases"] and not module.check_mode,

@@ -186,6 +186,10 @@ def _read_secrets(module: SecurityDrModule) -> dict[str, object]:
         with ThreadPoolExecutor(max_workers=min(16, len(nodes))) as pool:
             results = list(pool.map(lambda node: [check_secret(node, path, True) for path in options["path"]], readers))
         stale = list(find_stale_nodes(nodes, results, options["invalid_token"])) if options["compare_nodes"] else []
+    # Ansible would decode such a field as one of its own objects, or reject the whole result.
+    for check in (check for checks in results for check in checks if options["values"]):
+        if "'__ansible" in repr(check.values):
+            raise VaultConfigError(f"Cannot return the secret {check.path}: it contains the text '__ansible'.")
     secrets = [
         {"node": node.connection.url, **asdict(check), "values": check.values if options["values"] else None}
         for node, checks in zip(nodes, results)

@@ -170,12 +170,18 @@ def test_closed_connection_does_not_hide_the_second_certificate() -> None:
     assert endpoints._try_fetch(Mock(key_type="RSA"), 1, fetch)[0] == ["certificate"]
 
 
-@pytest.mark.parametrize("status", [403, 404])
-def test_error_page_of_a_proxy_is_not_an_answer_of_vault(status: int) -> None:
-    with answer(status, b"<html>") as url, pytest.raises(VaultConfigError, match="not from Vault"):
+@pytest.mark.parametrize(("status", "body"), [(403, b"<html>"), (404, b""), (403, b'{"message": "no"}')])
+def test_error_page_of_a_proxy_is_not_an_answer_of_vault(status: int, body: bytes) -> None:
+    with answer(status, body) as url, pytest.raises(VaultConfigError, match="not from Vault"):
         operator.revoke(VaultClient(Connection(url), "token"))
 
 
 def test_alert_with_an_invalid_annotation_is_still_firing() -> None:
     alerts = [{"labels": {"alertname": "Watchdog"}}, {"labels": {"alertname": "Sealed"}, "annotations": {"a": None}}]
     assert len(Alertmanager(lambda *_request: (200, json.dumps(alerts)), "http://a").list_active_alerts()) == 2
+
+
+def test_incomplete_response_is_an_error() -> None:
+    response = b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n[]"
+    with serve(lambda peer: peer.sendall(response)) as url, pytest.raises(AlertingError, match="before the end"):
+        Http(url)("GET", "/")

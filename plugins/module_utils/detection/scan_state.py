@@ -40,6 +40,8 @@ FORMAT_VERSION = 1
 MAX_STATE_BYTES = 256 * 1024 * 1024
 MAX_PENDING = 10_000
 """Maximum number of events queued while the log is unwritable. Beyond it, old events are dropped."""
+MAX_PENDING_OF_USERS = 1000
+"""Limit for the events that users cause. Users choose their size, and each scan loads them."""
 MAX_DAMAGED_COPIES = 5
 """Maximum number of damaged files to keep."""
 
@@ -177,7 +179,8 @@ class ScanState:
             if entry.state != "ongoing":
                 events.append(_make_event(entry.state, entry, timestamp, host))
         self._normalize_open_findings(findings, timestamp)
-        if (excess := len(self.pending) + len(events) - MAX_PENDING) > 0:
+        of_users = sum("user_id" in event for event in self.pending)
+        if (excess := max(len(self.pending) + len(events) - MAX_PENDING, of_users - MAX_PENDING_OF_USERS)) > 0:
             # A user can cause any number of events. They must not displace root's, or stop new ones for the webhooks.
             dropped = set(map(id, sorted(self.pending, key=lambda event: "user_id" not in event)[:excess]))
             self.pending = [event for event in self.pending if id(event) not in dropped]

@@ -15,11 +15,11 @@ from typing import Any, Optional
 from ..errors import CustodesError
 from ..host.files import FileError, new_file
 from ..snapshot.archive import verify_file
-from ..snapshot.catalog import Copy, has_responded, isolate_store
+from ..snapshot.catalog import Copy, isolate_store, may_affect_one_item
 from ..snapshot.description import describe
 from ..snapshot.download import file_name
 from ..snapshot.errors import SnapshotError
-from ..snapshot.manifest import Origin, known_seal_type
+from ..snapshot.manifest import Origin, check_fields, known_seal_type
 from ..snapshot.names import time_in_name
 from ..snapshot.stores.base import Store, StoredSnapshot
 from ..snapshot.verification import verify_copy
@@ -207,6 +207,7 @@ def _create(
                 "node": None,
                 "escrow_of": {name: source[name] for name in ("sha256", "index")},
             }
+            check_fields(manifest, manifest["name"])
             for store in stores:
                 with _collect_failure(store, failures):
                     for warning in _store(escrow_file, store, manifest):
@@ -264,7 +265,7 @@ def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
         try:
             manifest = (Copy(store, entry).manifest() if entry.has_manifest else None) or {}
         except FileError as error:
-            if not has_responded(error):
+            if not may_affect_one_item(error):
                 raise
             # The damaged manifest of another snapshot must not prevent an escrow snapshot.
             return None

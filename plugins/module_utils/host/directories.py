@@ -236,13 +236,16 @@ def open_directory(path: PathName) -> Iterator[Directory]:
 
 
 @contextmanager
-def open_path(path: PathName, *, create_mode: int | None = None, protected: bool = False) -> Iterator[Directory]:
+def open_path(
+    path: PathName, *, create_mode: int | None = None, protected: bool = False, search_only: bool = False
+) -> Iterator[Directory]:
     """Open a directory as `open_directory` does.
 
     Args:
         create_mode: if set, create a missing directory with this mode, and missing parents with mode 0755. The missing
             target of a link is not created, because it may be on a file system that is not mounted.
         protected: whether to refuse a path in which another user can replace an entry.
+        search_only: need no read permission. The entries can then be inspected, but not listed.
     """
     path = os.path.join(os.getcwd(), path) if protected and not os.path.isabs(path) else os.fspath(path)
     current = open_start("/" if path.startswith("/") else ".")
@@ -269,7 +272,8 @@ def open_path(path: PathName, *, create_mode: int | None = None, protected: bool
             _check_owner(parent, current)
             if protected:
                 _check_protected(current)
-        current = close_and_switch(current, Directory(current.open(".", _DIRECTORY_FLAGS), current.path))
+        if not search_only:
+            current = close_and_switch(current, Directory(current.open(".", _DIRECTORY_FLAGS), current.path))
         yield current
     finally:
         os.close(current.handle)

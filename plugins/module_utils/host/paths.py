@@ -86,11 +86,11 @@ def set_permissions(parent: Directory, child: Directory, mode: int, uid: int, gi
         )
     if old.st_uid == os.geteuid() and not child.names():
         remove_foreign_acl(child.handle, parent.handle)
-    elif old.st_uid not in (0, os.geteuid()) and uid not in (-1, old.st_uid):
-        # Through a default ACL, the previous owner could keep access to every new file.
-        remove_acl(child.handle)
     if (uid, gid) != (-1, -1):
         os.fchown(child.handle, uid, gid)
+    if old.st_uid not in (0, os.geteuid()) and uid not in (-1, old.st_uid):
+        # Through a default ACL, the previous owner could keep access to every new file.
+        remove_acl(child.handle)
     os.fchmod(child.handle, mode)
 
 

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import NamedTuple, Optional
 
 from . import owned_files
-from .directories import MAX_LINKS, Directory, open_directory, read_trusted_link
+from .directories import MAX_LINKS, Directory, open_directory, open_path, read_trusted_link
 from .files import FileError, explain
 from .owned_files import Content
 from .paths import make_directory, set_permissions
@@ -84,7 +84,7 @@ def is_exposed(path: str, trusted: str = "/") -> bool:
             resolved, name = os.path.split(resolved)
             if resolved == trusted != "/":
                 break
-            with suppress(FileNotFoundError), open_directory(resolved) as directory:
+            with suppress(FileNotFoundError), open_path(resolved, search_only=True) as directory:
                 status = _stat_entry(directory, name)
                 if directory.is_shared() and not (status and directory.protects(status)):
                     return True

@@ -189,7 +189,7 @@ def _convert_output(alias: str, spec: Mapping[str, Any]) -> dict[str, Any]:
 def _validate_secrets(secrets: Mapping[str, Any]) -> dict[str, str]:
     for name in secrets:
         if not _NAME.fullmatch(name):
-            raise LogsError(f"The secret name {name!r:.40} is not a valid variable name: use letters, digits and _.")
+            raise LogsError("The name of a secret is not a valid variable name: use letters, digits and _.")
     return {name: str(value) for name, value in secrets.items() if value is not None}
 
 

@@ -12,7 +12,7 @@ from typing import Any
 from ..snapshot.manifest import known_dependencies
 from ..snapshot.passport import get_passport, is_root_lease_path, secret_leases
 from ..times import parse_time
-from ..vault.errors import VaultApiError, VaultError, VaultPermissionError
+from ..vault.errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
 from ..vault.failures import NO_BACKEND
 from ..vault.operator import format_errors
 from ..vault.server_log import hide_credentials
@@ -123,7 +123,7 @@ class Postcheck:
         recorded = known_dependencies(self._snapshot.get("manifest") or {})
         try:
             return self._survey.mounts()
-        except VaultPermissionError:
+        except (VaultPermissionError, VaultProxyError):
             if "mounts" in recorded["unreadable"]:
                 raise
         # Fall back to the mounts in the manifest. Skip the database check, because it sends a write request, and paths

@@ -234,7 +234,8 @@ def plan(inputs: PlanInputs) -> Plan:
         product=common_product(node["product"] for node in reachable) or known_product(manifest),
         cluster_id=next(iter(_get_cluster_ids(reachable))) if action == REPLACE else None,
         standby_reads=standby_reads,
-        leader=next((str(node["url"]) for node in reachable if node["http_status"] == 200), None),
+        # The check for several leaders counts only initialized nodes, so no other node may become the leader.
+        leader=next((str(one["url"]) for one in reachable if one["http_status"] == 200 and one["initialized"]), None),
     )
 
 

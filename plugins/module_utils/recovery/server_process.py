@@ -61,6 +61,8 @@ def run_as_server(server: ServerProcess, check: Callable[[], Any]) -> Any:
     if child == 0:
         try:
             # The server's user controls this process, so the process must not keep Ansible's file descriptors.
+            # That includes the terminal, through which a module's result returns without pipelining.
+            os.setsid()
             # Not through host/: this opens the null device.
             null = os.open(os.devnull, os.O_RDWR)
             for handle in {int(entry.name) for entry in Path("/proc/self/fd").iterdir()} - {writer}:

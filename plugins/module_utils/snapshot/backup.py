@@ -24,7 +24,7 @@ from ..host.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
 from ..host.files import FileError
 from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
-from .catalog import Copy, find_future_dated, has_responded, isolate_store, iter_valid_copies, list_store
+from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store, may_affect_one_item
 from .download import SNAPSHOT_API, file_name
 from .errors import SnapshotCorruptError, StoreError
 from .generations import MAX_REPORTED, describe_previous, read_generations
@@ -108,6 +108,7 @@ class Upload:
         self.previous_generations: list[list[StoredSnapshot]] = []
         self.entries: list[StoredSnapshot] = []
         self.last_good: dict[str, Any] | None = None
+        self.has_lost_manifests = False
         self.unexpected_error: Exception | None = None
         self._queue: queue.Queue[bytes | None] = queue.Queue(MAX_QUEUED_CHUNKS)
         self._manifest: dict[str, Any] = {}
@@ -143,9 +144,10 @@ class Upload:
             self.last_good = next((manifest for _copy, manifest in valid_copies), None)
         except FileError as error:
             # If only the manifests fail, the upload shows whether the store works.
-            if not (self.entries and has_responded(error)):
+            if not (self.entries and may_affect_one_item(error)):
                 self.problem = str(error)
                 return
+            self.has_lost_manifests = True
             self.warnings.append(f"Cannot compare the new snapshot with the snapshots in {self.label}: {error}")
         try:
             if clean:
@@ -277,6 +279,8 @@ class Upload:
                 self.store, name, self._manifest["sha256"], self._read_back, self.warnings.append
             )
             self.store.write_manifest(name, self._manifest)
+            if self.has_lost_manifests:
+                self.store.read_manifest(name)
             self.verified = self.problem is None
         except _DiscardedError:
             pass

@@ -143,9 +143,9 @@ def affects_one_item(error: FileError) -> bool:
     return isinstance(error, ManifestError) or getattr(error, "status", None) in (400, 403, 404, 405, 409)
 
 
-def has_responded(error: FileError) -> bool:
-    """Return whether the store responded. After the loss of a disk, a store can answer 500 for old objects only."""
-    return affects_one_item(error) or bool(getattr(error, "status", None))
+def may_affect_one_item(error: FileError) -> bool:
+    """Return whether other objects may work. After the loss of a disk, a store answers 500 for old objects only."""
+    return affects_one_item(error) or getattr(error, "status", None) in (410, 412, 423, 500)
 
 
 @contextmanager
@@ -198,7 +198,7 @@ def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
         return store.list_snapshots()
     except StoreError as refusal:
         # One key that the service cannot list must not block a request by name.
-        if name is None or not (isinstance(refusal, (RefusedError, ListingLimitError)) or has_responded(refusal)):
+        if name is None or not (isinstance(refusal, (RefusedError, ListingLimitError)) or may_affect_one_item(refusal)):
             raise
         try:
             return [store.look_up(name)]

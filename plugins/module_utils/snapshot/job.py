@@ -273,8 +273,12 @@ class _Run:
         last_manifest = self._find_last_valid_manifest()
         reason = flagging.get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
         # The newest manifest may be forged to hide a loss of data. Also compare with the other reliable sources.
-        for other in (self.state.last_good, *(one.last_good for one in self.uploads if one.destination.required)):
+        required = [upload for upload in self.uploads if upload.destination.required]
+        past = [one.last_good for one in required if _parse_taken_at(one.last_good) <= self.started + MAX_CLOCK_SKEW]
+        for other in (self.state.last_good, *past):
             reason = reason or flagging.get_flag_reason(info, origin, other, self.settings.max_key_loss_percent)
+        if self.state.last_good is None and any(upload.has_lost_manifests for upload in required):
+            reason = reason or "it cannot be compared with the previous snapshots, whose manifests are unreadable"
         if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
             self.report.warnings.append(
                 f"The last valid snapshot, {last_manifest.get('name')}, is from the cluster "

@@ -9,13 +9,13 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from datetime import datetime
 
 from ..host.files import FileError
-from .catalog import Copy, has_responded
+from .catalog import Copy, may_affect_one_item
 from .generations import read_generations
 from .retention import Retention, select_for_deletion
 from .stores.base import MAX_NAME_BYTES, Store, StoredSnapshot
 
 MAX_FAILED_DELETIONS = 3
-"""This many consecutive failures, without a response, indicate a problem with the store itself."""
+"""This many consecutive failures, other than refusals, indicate a problem with the store itself."""
 
 
 def select_expired(
@@ -57,7 +57,7 @@ def select_expired(
         try:
             manifest = copy.compared_manifest()
         except FileError as error:
-            if not has_responded(error):
+            if not may_affect_one_item(error):
                 raise
             protected.add(entry)
             on_skip(copy, str(error))
@@ -78,7 +78,7 @@ def delete_snapshots(store: Store, entries: Sequence[StoredSnapshot]) -> Iterato
             store.delete(entry.name)
         except FileError as error:
             errors.append(error)
-            is_refused = has_responded(error) or isinstance(error.__cause__, (IsADirectoryError, PermissionError))
+            is_refused = may_affect_one_item(error) or isinstance(error.__cause__, (IsADirectoryError, PermissionError))
             failure_count += not is_refused and len(entry.name.encode()) <= MAX_NAME_BYTES
             if failure_count >= MAX_FAILED_DELETIONS:
                 break

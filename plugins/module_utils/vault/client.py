@@ -230,10 +230,7 @@ class VaultClient:
             return self.request("GET", path)
         except VaultUnreachableError:
             raise
-        except VaultError as error:
-            # These come from a proxy, so they say nothing about the server.
-            if getattr(error, "status", None) in (502, 504):
-                raise
+        except VaultError:
             return None
 
     def leader_address(self) -> str:

@@ -15,7 +15,7 @@ from contextlib import suppress
 from typing import Any, Optional
 
 from .client import VaultClient
-from .errors import VaultAuthError, VaultError, VaultPermissionError
+from .errors import VaultAuthError, VaultError, VaultPermissionError, VaultProxyError
 from .operator import is_leader, is_token_valid
 from .products import detect_product, serves_reads_on_standby
 from .secrets import SecretCheck
@@ -70,5 +70,5 @@ def _read_view(node: VaultClient, secrets: Sequence[SecretCheck]) -> dict[str, A
 def _read_data(node: VaultClient, path: str) -> Any:
     try:
         return node.request("GET", path).get("data") or {}
-    except (VaultAuthError, VaultPermissionError):
+    except (VaultAuthError, VaultPermissionError, VaultProxyError):
         return {}

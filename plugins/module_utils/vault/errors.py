@@ -22,6 +22,10 @@ class VaultConfigError(VaultError):
     """An option is invalid, such as a malformed URL, the wrong CA certificate, or a missing credential."""
 
 
+class VaultProxyError(VaultConfigError):
+    """A proxy refused the request, so the status says nothing about the token or the path."""
+
+
 class VaultUnreachableError(VaultError):
     """There was no usable response: connection refused or lost, timeout, unknown host name, or no leader."""
 

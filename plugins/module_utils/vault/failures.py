@@ -21,6 +21,7 @@ from .errors import (
     VaultConfigError,
     VaultError,
     VaultPermissionError,
+    VaultProxyError,
     VaultRateLimitError,
     VaultSealedError,
     VaultUnreachableError,
@@ -186,15 +187,15 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
         body = load_json(response.content, {"errors": list})
         errors = [str(item).strip() for item in body.get("errors") or []]
     except ValueError:
-        errors = []
+        body, errors = {}, []
         if status == 400 and b"HTTP request to an HTTPS server" in response.content[:200]:
             return VaultConfigError(f"{label}: the server uses TLS on this port. Use https:// in the url option.")
-        # Callers take Vault's 403 as an invalid token, and its 404 as an empty list.
-        if status in (403, 404) and response.content.strip():
-            return VaultConfigError(
-                f"{label}: HTTP {status} with a body that is not from Vault. Check the url option, and that each proxy "
-                "in front of Vault allows this path and method."
-            )
+    # Callers take Vault's 403 as an invalid token, and its 404 as an empty list.
+    if status in (403, 404) and not {"errors", "data", "warnings"} & set(body):
+        return VaultProxyError(
+            f"{label}: HTTP {status} with a body that is not from Vault. Check the url option, and that each proxy "
+            "in front of Vault allows this path and method."
+        )
     # The error of a secrets engine can quote its connection string.
     errors = [hide_in_server_error("; ".join(errors)[:_MAX_ERROR_LENGTH])] if errors else []
     message = "".join(errors) or "no message"

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Optional
@@ -13,7 +12,7 @@ from typing import Any, Optional
 from ..host.untrusted import DataError, check_types
 from ..schema import sanitize
 from .client import VaultClient
-from .errors import VaultApiError, VaultError, VaultPermissionError
+from .errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
 from .failures import NO_BACKEND
 
 
@@ -92,9 +91,6 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
         data = data.get("data") or {}
     lease = response.get("lease_id") or None
     revoked = _revoke(client, lease) if lease and revoke_lease else None
-    # Ansible would decode such a field as one of its own objects, or reject the whole result.
-    if values and '"__ansible' in json.dumps(data):
-        return SecretCheck(path, False, problem=f"Cannot return the secret {path}: it contains the text '__ansible'.")
     return SecretCheck(
         path,
         readable=bool(data),
@@ -115,7 +111,7 @@ def _find_mount(client: VaultClient, path: str) -> Optional[dict[str, Any]]:
     """Return the mount of a path, as ``vault kv`` does. None if it is not reported."""
     try:
         return client.request("GET", f"sys/internal/ui/mounts/{path}").get("data")
-    except VaultPermissionError:
+    except (VaultPermissionError, VaultProxyError):
         # Vault also denies permission if the mount does not exist. Reading the secret then reports the real error.
         return None
 

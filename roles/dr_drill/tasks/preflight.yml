@@ -35,7 +35,9 @@
       msg: "Set dr_drill_alertmanagers. The drill queries these Alertmanager instances, and aborts if a real alert is firing."
     # Ansible's filters and loops would print the credentials.
     - setting: addresses
-      valid: "{{ (__dr_drill_vault_nodes + [dr_drill_logs_primary.url | default('')]) | select('search', '://.*:.*@') | length == 0 }}"
+      valid: >-
+        {{ ('vault' not in __dr_drill_scope or '@' not in __dr_drill_vault_nodes | join)
+        and dr_drill_logs_primary.url | default('') is not search('://.*:.*@') }}
       msg: "The vault_api_addr of a DR node, or the url of dr_drill_logs_primary, contains a password. Use the options for credentials instead."
     - setting: DR cluster
       valid: "{{ 'vault' not in __dr_drill_scope or dr_drill_vault_hosts | intersect(groups['vault'] | default([])) | length == 0 }}"

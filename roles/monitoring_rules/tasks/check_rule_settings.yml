@@ -5,5 +5,9 @@
       Cannot write the rules: {{ __monitoring_rules_rule_secrets | join(', ') }} contains a secret, which every user could read in the rule files and in
       each alert. Nothing was changed. Remove the secret. If a receiver needs it, set it in Alertmanager.
   vars:
-    __monitoring_rules_rule_secrets: "{{ __monitoring_rules_rule_settings | custodes.security_dr.inline_secrets }}"
+    # Annotations are prose, and alerts about Vault mention tokens and secrets. Only these forms are certain.
+    __monitoring_rules_secret_pattern: '://[^/\s"]*:[^/\s"]*@|[?&]\w*token=|\bhv[sbr]\.[\w-]{20}|PRIVATE KEY-----'
+    __monitoring_rules_rule_secrets: >-
+      {{ __monitoring_rules_rule_settings | zip(__monitoring_rules_rule_settings.values() | map('to_json'))
+      | selectattr(1, 'search', __monitoring_rules_secret_pattern) | map('first') | list }}
   when: __monitoring_rules_rule_secrets | length > 0

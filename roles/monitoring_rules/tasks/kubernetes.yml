@@ -8,6 +8,8 @@
     src: prometheusrule.yml.j2
     dest: "{{ monitoring_rules_kubernetes_manifest | custodes.security_dr.controller_path }}"
     mode: "0644"
+  # The previous manifest may contain secrets.
+  diff: false
 
 - name: Apply the PrometheusRule manifest
   ansible.builtin.include_tasks: apply.yml

@@ -117,6 +117,7 @@
     - name: Check the audit devices, namespaces, plugins, leases and database connections
       custodes.security_dr.vault_recovery_postcheck:
         url: "{{ __vault_recovery_nodes | first }}"
+        nodes: "{{ __vault_recovery_nodes }}"
         snapshot: "{{ __vault_recovery_canary_step.journal.snapshot | default({}, true) }}"
         started_at: "{{ __vault_recovery_canary_step.journal.started_at }}"
         check_databases: "{{ not __vault_recovery_is_drill }}"

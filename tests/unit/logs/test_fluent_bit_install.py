@@ -343,7 +343,7 @@ def test_only_the_manifest_is_written(host: Host, tmp_path: Path) -> None:
         ({"secondary": {"type": "http", "host": "x", "port": 1, "tls": "maybe"}}, "tls is not a boolean"),
         ({"primary": {"type": "loki", "token_env": "eyJ-x.y"}}, "must be the name of an environment variable"),
         ({"primary": {"type": "loki", "labels": ["a"]}}, "labels are not a dictionary"),
-        ({"secrets": {"LOKI TOKEN": SECRET}}, "The secret name 'LOKI TOKEN' is not a valid variable name"),
+        ({"secrets": {"LOKI TOKEN": SECRET}}, "The name of a secret is not a valid variable name"),
         ({"secrets": {}}, "LOKI_TOKEN, which is not set"),
         ({"secondary": {"type": "kafka", "host": "x", "port": 1}}, "has the unknown type 'kafka'"),
         ({"local_file": {"size": 1}}, "local_file has unknown options: size"),

@@ -160,6 +160,10 @@ def test_check_cannot_gain_privileges() -> None:
     assert "NoNewPrivs:\t1" in server_process.run_as_server(SERVER, Path("/proc/self/status").read_text)
 
 
+def test_check_has_no_terminal() -> None:
+    assert server_process.run_as_server(SERVER, lambda: os.getsid(0) == os.getpid())
+
+
 def test_check_that_hangs_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server_process, "_TIMEOUT", 0.1)
     with pytest.raises(RecoveryError, match="took more than"):

@@ -140,12 +140,29 @@ def test_lost_old_objects_block_neither_the_backup_nor_retention(world: World, m
     monkeypatch.setattr(store, "read_manifest", read_manifest)
     serve(world.vault, archives.archive())
     stores = [{"type": "filesystem", "path": "a", "retention": {"max_age_days": 1, "min_count": 1, "monthly": 3}}]
-    for _run in range(2):
-        report = world.run(destinations=stores)
+    assert world.run(destinations=stores, state_directory=str(world.directory / "other")).result == "flagged"
+    for accept_flagged in (True, False):
+        world.now += DAY
+        report = world.run(destinations=stores, accept_flagged=accept_flagged)
         world.now += 2 * DAY
         assert report.result == "success"
     assert report.destinations[0]["pruned"]
     assert lost[0] in store.data
+
+
+@pytest.mark.parametrize("status", [500, 503])
+def test_store_that_returns_no_manifest_fails_the_backup(world: World, status: int) -> None:  # noqa: F811
+    for day in range(1, 5):
+        world.store("a").add(NOW - day * DAY)
+    world.store("a").errors["read_manifest"] = S3Error("unavailable", "Error", status)
+    serve(world.vault, archives.archive())
+    assert not world.run().destinations[0]["verified"]
+
+
+def test_snapshot_from_the_future_does_not_flag_every_later_one(world: World) -> None:  # noqa: F811
+    world.store("a").add(NOW + 100 * DAY, index=10**9)
+    world.store("b").add(NOW - DAY, index=1, key_counts={})
+    assert run_day(world, 10) == "success"
 
 
 def test_snapshot_whose_manifest_has_disappeared_is_not_the_latest(tmp_path: Path) -> None:

@@ -32,7 +32,7 @@ def test_standby_is_compared_with_the_leader(vault: FakeVault, standby: dict[str
     for url, status, state in ((URL, 429, CURRENT | standby), (OTHER, 200, CURRENT)):
         node(vault, url, status, OTHER)
         mounts = {"secret": {"kv/": {"accessor": state["mount"]}}}
-        vault.on("GET", "auth/token/lookup-self", {}, state["token_status"], at=url)
+        vault.on("GET", "auth/token/lookup-self", {"errors": []}, state["token_status"], at=url)
         vault.on("GET", "sys/internal/ui/mounts", {"data": mounts}, at=url)
         vault.on("GET", "sys/internal/ui/resultant-acl", {"data": state["policy"]}, at=url)
         secrets.append([SecretCheck("kv/a", True, values={"a": state["value"]}, kind="kv2")])

@@ -76,7 +76,7 @@ def _limit_error(bucket: Bucket, action: str, operation: str, reason: str) -> Li
 
 def _is_truncated(page: dict[str, Any]) -> bool:
     # botocore parses every spelling other than "true" as False.
-    if page.get("NextContinuationToken") and page.get("Contents"):
+    if page.get("NextContinuationToken") and (page.get("Contents") or page.get("CommonPrefixes")):
         return True
     if "IsTruncated" in page:
         return bool(page["IsTruncated"])
