@@ -68,7 +68,7 @@ class Alertmanager:
         reduced = (
             one if _is_alert(one) or not isinstance(one, dict) else {"labels": one.get("labels")} for one in alerts
         )
-        valid_alerts = list(filter(_is_alert, reduced))
+        valid_alerts: list[dict[str, Any]] = list(filter(_is_alert, reduced))
         if alerts and not valid_alerts:
             raise AlertingError(f"{self._url}/api/v2/alerts returned only invalid alerts: {body.strip()[:200]!r}.")
         for alert in valid_alerts:
