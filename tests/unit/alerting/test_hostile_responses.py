@@ -42,7 +42,7 @@ def test_huge_response_does_not_hide_the_alerts_of_another_instance(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     class Response(io.BytesIO):
-        status = 200
+        status, length = 200, None
 
     bodies = [b'[{"labels":{"alertname":"Huge"}}' + b" " * 2**24 + b"]", b'[{"labels":{"alertname":"Real"}}]']
     monkeypatch.setattr(urllib.request.OpenerDirector, "open", Mock(side_effect=map(Response, bodies)))
