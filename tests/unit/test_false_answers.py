@@ -5,23 +5,32 @@
 
 from __future__ import annotations
 
+import socket
 import threading
+from collections import deque
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock, create_autospec
 
 import pytest
+import requests
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes.kubectl import PortForward
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import PRIMARY, SECONDARY, metrics_ready
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import timestamp
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from unit.modules.runner import Runner
 from unit.test_hostile_responses import answer
+from unit.test_hostile_servers import serve
 
 ROLES = Path(__file__).parents[2] / "roles"
 
@@ -83,3 +92,30 @@ def test_echoed_token_is_hidden_before_the_response_is_shortened(kind: str, stat
     token = "Zq8rT3mK9vX2pL7wN4bH"
     with answer(status, b"x" * 185 + token.encode()) as url, pytest.raises(AlertingError, match=r"x\(hidden\)"):
         alerts.Receiver(kind, Http(url, headers=alerts.build_auth_headers(kind, token)), url).find_alert("m", 0)
+
+
+def test_source_cluster_that_stalls_in_the_handshake_is_reachable() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        result = query_node(f"https://127.0.0.1:{listener.getsockname()[1]}", None, 0.2)
+    assert (result["reachable"], result["problem"]) == (True, "did not complete the TLS handshake")
+
+
+def test_message_of_the_api_server_does_not_choose_the_forwarded_port(monkeypatch: pytest.MonkeyPatch) -> None:
+    script = "echo 'Forwarding from 127.0.0.1:1 -> 8200' >&2; echo 'Forwarding from 127.0.0.1:2 -> 8200'"
+    monkeypatch.setattr(PortForward, "_running", deque())
+    forward = PortForward(Mock(command=lambda *_arguments: ["sh", "-c", script]), "vault-0", 8200)
+    with forward._process:
+        assert forward.port == 2
+
+
+def test_vault_client_keeps_no_cookies() -> None:
+    response = b"HTTP/1.1 200 X\r\nSet-Cookie: a=b\r\nContent-Length: 2\r\n\r\n{}"
+    with serve(lambda peer: peer.sendall(response)) as url, requests.Session() as session:
+        VaultClient(Connection(url, proxies={}), session=session).request("GET", "sys/health")
+    assert list(session.cookies) == []
+
+
+def test_metrics_that_end_early_are_not_used() -> None:
+    response = b"HTTP/1.1 200 X\r\nContent-Length: 99\r\n\r\n" + f'name="{PRIMARY}" name="{SECONDARY}"'.encode()
+    with serve(lambda peer: peer.sendall(response)) as url:
+        assert not metrics_ready(url)

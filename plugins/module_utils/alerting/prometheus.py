@@ -130,11 +130,7 @@ class Http:
     def _send(self, request: urllib.request.Request) -> Response:
         try:
             with self._opener.open(request, timeout=self._timeout) as response:
-                data = read_response(response, self._max_bytes)
-                # http.client does not report an early end. A search would take the missing part as empty.
-                if response.length and len(data) < self._max_bytes:
-                    raise HTTPException("the connection was closed before the end of the response")
-                return response.status, data.decode(errors="replace")
+                return response.status, read_response(response, self._max_bytes).decode(errors="replace")
         except urllib.error.HTTPError as error:
             with error:
                 return error.code, read_response(error.fp, self._max_bytes).decode(errors="replace")

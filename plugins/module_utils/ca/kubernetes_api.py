@@ -20,6 +20,7 @@ from urllib.parse import quote, urlencode
 
 from ..host.deadline import finish_in_time
 from ..host.untrusted import DataError, check_encoding, estimate_memory, join_chunks, limit_chunks, load_json
+from ..redaction import HIDDEN
 from .errors import CaError
 
 try:
@@ -138,7 +139,9 @@ class KubernetesApi:
             content = join_chunks(response.stream(16 * 1024), _MAX_BYTES)
             # A module cannot recognize a token in a message that is cut off in the middle of that token.
             token = authorization.partition(" ")[2].encode()
-            return response.status, content.replace(token, b"(hidden)") if token and response.status > 299 else content
+            return response.status, content.replace(
+                token, HIDDEN.encode()
+            ) if token and response.status > 299 else content
 
         for delay in _RETRY_DELAYS if method == "GET" else ():
             with suppress(urllib3.exceptions.TimeoutError, urllib3.exceptions.ProtocolError):

@@ -20,7 +20,7 @@ from functools import partial
 from typing import Any, Optional
 
 from ..host.deadline import finish_in_time
-from ..host.untrusted import DataError, estimate_memory, ignore_redirects, limit_response, load_json
+from ..host.untrusted import DataError, estimate_memory, limit_response, load_json, restrict_session
 from ..tls_errors import explain_certificate_error
 from .certificates import describe_issuer
 from .errors import CaError
@@ -74,7 +74,7 @@ class StepCa:
         self._session = session or requests.Session()
         # Ignore the environment, because a CA bundle or proxy there would override the operator's settings.
         self._session.trust_env = False
-        ignore_redirects(self._session)
+        restrict_session(self._session)
         self._clock = clock
 
     def check_health(self) -> None:

@@ -110,8 +110,8 @@ def _translate_os_errors(path: str) -> Iterator[None]:
         yield
     except OSError as error:
         raise DetectionError(
-            f"Cannot write {path}: {explain(error)}. The next run retries up to 10,000 events. Free disk space, "
-            "or make the file writable."
+            f"Cannot write {path}: {explain(error)}. The next run retries up to 10,000 events, of which 1,000 may "
+            "be about users other than root. Free disk space, or make the file writable."
         ) from error
 
 

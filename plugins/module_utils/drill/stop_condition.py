@@ -8,8 +8,9 @@ from __future__ import annotations
 import re
 import ssl
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from concurrent.futures import as_completed
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import Future, wait
+from functools import partial
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
@@ -35,6 +36,8 @@ SPEC: dict[str, dict[str, Any]] = {
     "unreachable_after": {"type": "float", "default": 30.0},
 }
 _TIMEOUT_SECONDS = 5.0
+_POLL_SECONDS = 1.0
+"""A poll waits this long. A slower response counts in a later poll, so that it delays no other instance."""
 _MAX_NAMED_ALERTS = 5
 _NAMED_LABELS = ("cluster", "namespace", "pod", "instance", "job", "name")
 _POD_SUFFIX = r"-([0-9]+|[a-z0-9]{5,10}-[a-z0-9]{5})"
@@ -70,11 +73,13 @@ class StopCondition:
         self._alertmanagers = _connect(options)
         self._earlier: dict[Alertmanager, set[_LabelSet]] = {one: set() for one in self._alertmanagers}
         self._answered_at = clock()
+        self._queries: dict[Alertmanager, Future[set[_LabelSet]]] = {}
+        self._problems: dict[Alertmanager, str] = {}
 
     def check_reachable(self) -> None:
         """Remember the alerts that fire before the fault. Raises DrillError if no Alertmanager responds."""
         try:
-            answers = dict(self._ask_each(lambda one: self._list_unexpected(one, inhibited=True)))
+            answers = self._ask_each(inhibited=True)
         except AlertingError as error:
             raise DrillError(
                 f"Nothing was injected: this host must query Alertmanager during the fault, but cannot. {error}"
@@ -86,7 +91,7 @@ class StopCondition:
         """Raise StoppedError if an unexpected alert fires already, and DrillError if no Alertmanager responds."""
         self.check_reachable()
         try:
-            answers = dict(self._ask_each(lambda one: self._list_unexpected(one, inhibited=False)))
+            answers = self._ask_each(inhibited=False)
         except AlertingError as error:
             raise DrillError(f"Nothing was injected: {error}") from None
         if firing := set().union(*answers.values()):
@@ -94,13 +99,24 @@ class StopCondition:
 
     def poll(self) -> str:
         """Return the reason to end the fault, or an empty string."""
-        try:
-            return next((_describe(firing) for _one, firing in self._ask_each(self._list_new) if firing), "")
-        except AlertingError as error:
-            limit = self._options["unreachable_after"]
-            if self._clock() - self._answered_at < limit:
-                return ""
-            return f"no Alertmanager has responded for {limit:g} s: {str(error).rstrip('.?'):.1000}"
+        for one in self._alertmanagers:
+            if one not in self._queries:
+                self._queries[one] = start_in_thread(self._list_new, one)
+        done = wait(self._queries.values(), _POLL_SECONDS).done
+        for one in [one for one, query in self._queries.items() if query in done]:
+            try:
+                firing = self._queries.pop(one).result()
+            except AlertingError as error:
+                self._problems[one] = str(error)
+                continue
+            if firing:
+                return _describe(firing)
+            self._problems.pop(one, None)
+            self._answered_at = self._clock()
+        limit = self._options["unreachable_after"]
+        if len(self._problems) < len(self._alertmanagers) or self._clock() - self._answered_at < limit:
+            return ""
+        return f"no Alertmanager has responded for {limit:g} s: {' '.join(self._problems.values()).rstrip('.?'):.1000}"
 
     def is_expected(self, labels: Labels) -> bool:
         """Return whether the fault declares the alert with these labels."""
@@ -124,19 +140,19 @@ class StopCondition:
         is_own_pod = "pod" not in labels or re.fullmatch(pod, labels["pod"]) is not None
         return labels["namespace"] == self._kubernetes["namespace"] and is_own_pod
 
-    def _ask_each(
-        self, query: Callable[[Alertmanager], set[_LabelSet]]
-    ) -> Iterator[tuple[Alertmanager, set[_LabelSet]]]:
-        """Yield each instance with its result, the fastest first. Raises AlertingError if every query fails."""
-        queries, problems = {start_in_thread(query, one): one for one in self._alertmanagers}, []
-        for done in as_completed(queries):
+    def _ask_each(self, *, inhibited: bool) -> dict[Alertmanager, set[_LabelSet]]:
+        """Return the unexpected alerts of each instance that responds. Raises AlertingError if none responds."""
+        query = partial(self._list_unexpected, inhibited=inhibited)
+        answers, problems = {}, []
+        for one, future in [(one, start_in_thread(query, one)) for one in self._alertmanagers]:
             try:
-                yield queries[done], done.result()
+                answers[one] = future.result()
             except AlertingError as error:
                 problems.append(str(error))
-        if len(problems) == len(queries):
+        if not answers:
             raise AlertingError(" ".join(problems))
         self._answered_at = self._clock()
+        return answers
 
     def _list_new(self, alertmanager: Alertmanager) -> set[_LabelSet]:
         current = self._list_unexpected(alertmanager, inhibited=True)

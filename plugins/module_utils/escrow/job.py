@@ -15,13 +15,13 @@ from typing import Any, Optional
 from ..errors import CustodesError
 from ..host.files import FileError, new_file
 from ..snapshot.archive import verify_file
-from ..snapshot.catalog import Copy, isolate_store, may_affect_one_item
+from ..snapshot.catalog import Copy, isolate_store, list_store, may_affect_one_item
 from ..snapshot.description import describe
 from ..snapshot.download import file_name
 from ..snapshot.errors import SnapshotError
 from ..snapshot.manifest import Origin, check_fields, known_seal_type
 from ..snapshot.names import time_in_name
-from ..snapshot.stores.base import Store, StoredSnapshot
+from ..snapshot.stores.base import Store
 from ..snapshot.verification import verify_copy
 from ..vault.config_changes import read_stanzas
 from ..vault.products import OPENBAO
@@ -139,7 +139,11 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
                 result.update(_verify_existing(request, environ, store, manifest, source["index"]))
                 verified.add((manifest["sha256"], manifest.get("index")))
     if missing and not check_mode:
-        result.update(_create(request, environ, source, missing, failures))
+        try:
+            result.update(_create(request, environ, source, missing, failures))
+        except CustodesError as error:
+            error.args = (" ".join(map(str, (error, *failures))),)
+            raise
     if failures:
         has_copies = len(failures) < len(request.stores) and not check_mode
         failures[0].args = (" ".join(map(str, failures)) + (" The other stores have a verified copy." * has_copies),)
@@ -261,18 +265,22 @@ def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> list
 def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
     """Return the manifest of an intact escrow snapshot whose source snapshot has this SHA-256, or None."""
 
-    def escrow_manifest(entry: StoredSnapshot) -> Optional[dict[str, Any]]:
+    def escrow_manifest(copy: Copy) -> Optional[dict[str, Any]]:
         try:
-            manifest = (Copy(store, entry).manifest() if entry.has_manifest else None) or {}
+            manifest = (copy.manifest() if copy.entry.has_manifest else None) or {}
         except FileError as error:
             if not may_affect_one_item(error):
                 raise
             # The damaged manifest of another snapshot must not prevent an escrow snapshot.
             return None
         is_match = manifest.get("sha256") and (manifest.get("escrow_of") or {}).get("sha256") == sha256
-        return {**manifest, "name": entry.name} if is_match else None
+        if not is_match:
+            return None
+        # A recovery makes this comparison too, and skips a copy that fails it.
+        repetition = copy.describe_repetition(manifest["sha256"], manifest.get("index") or 0)
+        return {**manifest, "name": copy.entry.name, **({"flagged": repetition} if repetition else {})}
 
-    for manifest in filter(None, map(escrow_manifest, store.list_snapshots())):
+    for manifest in filter(None, map(escrow_manifest, list_store(store))):
         if manifest["sha256"] == sha256:
             raise FileError(
                 f"{manifest['name']} in {store.label} is not an escrow snapshot, although its manifest says so. It is "

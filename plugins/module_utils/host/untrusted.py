@@ -187,6 +187,9 @@ def read_response(response: Any, max_bytes: int) -> bytes:
     # Read in small pieces. One large read needs about 90 bytes of memory per HTTP chunk, even for one-byte chunks.
     while len(data) < max_bytes and (part := response.read(min(8192, max_bytes - len(data)))):
         data += part
+    # http.client does not report an early end. A search would take the missing part as empty.
+    if len(data) < max_bytes and getattr(response, "length", None):
+        raise OSError("the connection was closed before the end of the response")
     return bytes(data)
 
 
@@ -207,9 +210,14 @@ def limit_response(max_bytes: int) -> dict[str, Any]:
     return {"response": read_body}
 
 
-def ignore_redirects(session: Any) -> None:
-    """Stop a `requests` session from parsing Location, which can raise ValueError even with allow_redirects=False."""
+def restrict_session(session: Any) -> None:
+    """Make a `requests` session ignore the headers Location and Set-Cookie."""
+    from http.cookiejar import CookieJar, DefaultCookiePolicy  # noqa: PLC0415 - requests has already imported it
+
+    # Parsing Location can raise ValueError, even with allow_redirects=False.
     session.get_redirect_target = lambda _response: None
+    # The cookies of many responses would add up beyond every size limit.
+    session.cookies = CookieJar(DefaultCookiePolicy(allowed_domains=[]))
 
 
 def _parse_int(text: str) -> int:

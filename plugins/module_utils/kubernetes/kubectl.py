@@ -133,40 +133,43 @@ class PortForward:
     _running: ClassVar[deque[subprocess.Popen[bytes]]] = deque()
 
     def __init__(self, kubectl: Kubectl, pod: str, port: int) -> None:
-        self._kubectl, self._output = kubectl, ""
+        self._kubectl = kubectl
         self._arguments = ("port-forward", f"pod/{pod}", f":{port}", "--address=127.0.0.1")
         self._process = subprocess.Popen(  # pylint: disable=consider-using-with
             ["/bin/sh", "-c", _UNTIL_STDIN_CLOSES, "sh", *kubectl.command(*self._arguments)],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
+            stderr=subprocess.PIPE,
         )
+        self._open = [pipe for pipe in (self._process.stdout, self._process.stderr) if pipe]
+        self._output: dict[object, str] = dict.fromkeys(self._open, "")
         self._running.append(self._process)
         # HTTP libraries do not report when they no longer need a connection. They reconnect if it is closed.
         if len(self._running) > MAX_PORT_FORWARDS:
             self._running.popleft().__exit__(None, None, None)
-        # kubectl also prints the warnings of the API server, which must not choose the port.
+        # Standard error has the messages of the API server, which must not choose the port.
         listening = r"(?m)^Forwarding from 127\.0\.0\.1:(\d+) .*\n"
-        output = self._read_until(listening, REQUEST_TIMEOUT)
-        if not (match := re.search(listening, output)):
-            raise kubectl.make_error(self._arguments, output or f"no result within {REQUEST_TIMEOUT:g} s")
+        if not (match := re.search(listening, self._read_until(self._process.stdout, listening, REQUEST_TIMEOUT))):
+            reason = self._output[self._process.stderr] or f"no result within {REQUEST_TIMEOUT:g} s"
+            raise kubectl.make_error(self._arguments, reason)
         self.port = int(match[1])
 
     def read_error(self) -> Optional[KubectlError]:
         """Return the reason why the connection to the pod was lost, or None if kubectl reports none."""
-        output = self._read_until(r"(?i)error.*\n", 0.5)
+        output = self._read_until(self._process.stderr, r"(?i)error.*\n", 0.5)
         if "connection refused" in output:
             return self._kubectl.make_error(self._arguments, "the pod refused the connection, so Vault is not running")
         error = re.search(r"(?i)error.*", output)
         return self._kubectl.make_error(self._arguments, error[0]) if error else None
 
-    def _read_until(self, pattern: str, timeout: float) -> str:
-        """Return all output so far, as soon as it matches the pattern, kubectl ends, or the timeout expires."""
+    def _read_until(self, wanted: object, pattern: str, timeout: float) -> str:
+        """Return the output of one pipe, as soon as it matches the pattern, kubectl ends, or the timeout expires."""
         deadline = time.monotonic() + timeout
-        pipe = self._process.stdout
-        while pipe and not pipe.closed and not re.search(pattern, self._output) and len(self._output) < 2**16:
-            readable = select.select([pipe], [], [], max(0, deadline - time.monotonic()))[0]
-            if not (chunk := os.read(pipe.fileno(), 4096) if readable else b""):
+        while not re.search(pattern, self._output[wanted]) and sum(map(len, self._output.values())) < 2**16:
+            pipes = [pipe for pipe in self._open if not pipe.closed]
+            if not (readable := pipes and select.select(pipes, [], [], max(0, deadline - time.monotonic()))[0]):
                 break
-            self._output += chunk.decode(errors="replace")
-        return self._output
+            if not (chunk := os.read(readable[0].fileno(), 4096)):
+                self._open.remove(readable[0])
+            self._output[readable[0]] += chunk.decode(errors="replace")
+        return self._output[wanted]

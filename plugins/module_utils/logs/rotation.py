@@ -267,7 +267,13 @@ def _resolve_paths(spec: Mapping[str, Any], root: Optional[str]) -> list[_Path]:
     for pattern in _split(spec.get("path") or (inputs.CONTAINERS if spec["type"] == "containers" else "")):
         directory, rest = _split_directory(pattern)
         real = pattern if root is None else _resolve(root.rstrip("/") + pattern)
-        paths.append(_Path(directory, real.removesuffix(rest), real, _split(spec.get("exclude"))))
+        candidates = [real]
+        # The link of an application is safe here, because each exclusion begins with the input's own directory.
+        if root is not None and "\0" not in real:
+            target = os.path.realpath(real.removesuffix(rest) or "/").rstrip("/")
+            candidates += [] if _MAGIC.search(target) else [target + rest]
+        excluded = _split(spec.get("exclude"))
+        paths += [_Path(directory, one.removesuffix(rest), one, excluded) for one in dict.fromkeys(candidates)]
     return paths
 
 

@@ -25,7 +25,9 @@ from urllib.parse import urlsplit
 from ..host.deadline import finish_in_time
 from ..host.directories import open_directory
 from ..host.files import FileError, explain
+from ..host.untrusted import DataError, check_types
 from ..times import seconds_until
+from .errors import RecoveryError
 from .server_config import ServerConfig, read_config
 from .server_process import ServerProcess, run_as_server
 
@@ -40,22 +42,33 @@ STREAMS = ("stdout", "discard", "/dev/stdout", "/dev/stderr")
 SYSLOG_SOCKETS = ("/dev/log", "/var/run/syslog", "/var/run/log")
 """The sockets that Go's log/syslog tries."""
 
+_RESULT = {"audit_devices": list, "plugins": list, "key_ids": [str], "kms": {"problem": str, "clock_offset": float}}
+
 
 def check_node(server: ServerProcess, seal_type: str, dependencies: Mapping[str, Any]) -> dict[str, Any]:
     """Return the result of the module vault_recovery_node_check. Raises RecoveryError."""
+    devices, plugins = dependencies["audit_devices"][:MAX_AUDIT_DEVICES], dependencies["plugins"]
 
     def check() -> dict[str, Any]:
         config = read_config(server, seal_type)
         uses_proxy = any(name.lower() in ("https_proxy", "http_proxy") for name in server.environment)
         return {
-            "audit_devices": [check_audit_device(item) for item in dependencies["audit_devices"][:MAX_AUDIT_DEVICES]],
-            "plugins": [check_plugin(plugin, config) for plugin in dependencies["plugins"]],
+            "audit_devices": [check_audit_device(item) for item in devices],
+            "plugins": [check_plugin(plugin, config) for plugin in plugins],
             "key_ids": config.key_ids,
             "kms": _check_kms(config.kms_url) if config.kms_url and not uses_proxy else {},
         }
 
     result = run_as_server(server, check)
-    return {name: result[name] for name in ("audit_devices", "plugins", "key_ids", "kms")}
+    # The server's user controls the process that wrote the result.
+    with suppress(DataError, KeyError, TypeError):
+        check_types(result, _RESULT)
+        problems = [*result["audit_devices"], *result["plugins"]]
+        check_types([problem or "" for problem in problems], [str])
+        is_complete = [len(result["audit_devices"]), len(result["plugins"])] == [len(devices), len(plugins)]
+        if is_complete and None not in (result["key_ids"], result["kms"]):
+            return {name: result[name] for name in _RESULT}
+    raise RecoveryError(f"The checks in the sandbox of process {server.pid} returned an invalid result.")
 
 
 def check_audit_device(device: Mapping[str, str]) -> str | None:

@@ -89,7 +89,12 @@ def _query_health(parts: SplitResult, context: ssl.SSLContext | None, timeout: f
             str(parts.hostname), parts.port or 443, timeout=timeout, context=context
         )
     try:
-        connection.connect()
+        try:
+            connection.connect()
+        except OSError as error:
+            if connection.sock is None or isinstance(error, ssl.SSLError):
+                raise
+            return {"reachable": True, "problem": "did not complete the TLS handshake"}
         try:
             connection.request("GET", "/v1/sys/health")
             body = load_json(read_response(convert_parser_errors(connection.getresponse), MAX_RESPONSE_BYTES))

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import ctypes
+import errno
 import json
 import os
 import select
@@ -96,7 +97,11 @@ def _read_response(reader: int) -> dict[str, Any]:
 
 
 def _enter_sandbox(server: ServerProcess) -> None:
-    proc = Path("/proc", str(server.pid))
+    # The working directory stays with this process, even if another user's process gets its ID.
+    os.chdir(f"/proc/{server.pid}")
+    proc = Path()
+    if _read_status(proc)["Uid"][0] != str(server.uid):
+        raise OSError(errno.ESRCH, os.strerror(errno.ESRCH))
     libc = ctypes.CDLL(None, use_errno=True)
     # Name resolution loads libraries from the server's mounts. Their code must not gain root through a setuid program.
     if libc.prctl(_PR_SET_NO_NEW_PRIVS, *map(ctypes.c_ulong, (1, 0, 0, 0))):
@@ -108,21 +113,25 @@ def _enter_sandbox(server: ServerProcess) -> None:
             # os.setns needs Python 3.12.
             if libc.setns(namespace.fileno(), 0):
                 raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-    os.chdir(proc / "cwd")
     if not (proc / "ns/mnt").samefile("/proc/self/ns/mnt"):
         os.chroot(proc / "root")
+    os.chdir(proc / "cwd")
     if server.uid != os.geteuid():
         os.setgroups(server.groups)
         os.setgid(server.groups[0])
         os.setuid(server.uid)
 
 
+def _read_status(proc: Path) -> dict[str, list[str]]:
+    lines = os.fsdecode((proc / "status").read_bytes()).split("\n")
+    return {line.partition(":")[0]: line.split()[1:] for line in lines}
+
+
 def _read_process(pid: int) -> ServerProcess | None:
     with suppress(OSError):
-        status, arguments, environment = (
-            os.fsdecode(Path("/proc", str(pid), name).read_bytes()) for name in ("status", "cmdline", "environ")
-        )
-        fields = {line.partition(":")[0]: line.split()[1:] for line in status.split("\n")}
+        proc = Path("/proc", str(pid))
+        fields = _read_status(proc)
+        arguments, environment = (os.fsdecode((proc / name).read_bytes()) for name in ("cmdline", "environ"))
         if arguments.split("\0")[1:2] == ["server"]:
             groups = [int(group) for group in (fields["Gid"][0], *fields["Groups"])]
             variables = dict(item.partition("=")[::2] for item in environment.split("\0"))

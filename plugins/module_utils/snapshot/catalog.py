@@ -16,7 +16,7 @@ from ..errors import CustodesError
 from ..host.files import FileError
 from ..host.untrusted import DataError, parse_timestamp
 from ..text import escape_line
-from .errors import ListingLimitError, ManifestError, RefusedError, StoreError
+from .errors import InvalidResponseError, ManifestError, RefusedError, StoreError
 from .ignored import describe_ignored
 from .names import time_in_name
 from .stores.base import Store, StoredSnapshot, check_name
@@ -198,7 +198,9 @@ def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
         return store.list_snapshots()
     except StoreError as refusal:
         # One key that the service cannot list must not block a request by name.
-        if name is None or not (isinstance(refusal, (RefusedError, ListingLimitError)) or may_affect_one_item(refusal)):
+        if name is None or not (
+            isinstance(refusal, (RefusedError, InvalidResponseError)) or may_affect_one_item(refusal)
+        ):
             raise
         try:
             return [store.look_up(name)]

@@ -29,8 +29,8 @@ class StoreError(FileError):
     """A store (a directory or a bucket) cannot be used, or does not have the snapshot."""
 
 
-class ListingLimitError(StoreError):
-    """A listing exceeds a limit. A snapshot can still be requested by name."""
+class InvalidResponseError(StoreError):
+    """A response is invalid or exceeds a limit. If it is a listing, a snapshot can still be requested by name."""
 
 
 class RefusedError(StoreError):

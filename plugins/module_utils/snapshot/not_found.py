@@ -16,7 +16,7 @@ def describe_not_found(
     reasons = [f"{entry['name']} in {entry['store']}: {entry['problem']}" for entry in rejected]
     if len(omitted := reasons[5:-5]) > 1:
         reasons[5:-5] = [f"{len(omitted)} more copies were rejected"]
-    if not name.endswith(SUFFIX) and any("InvalidObjectState" in entry["problem"] for entry in rejected):
+    if not name.endswith(SUFFIX) and any("403 InvalidObjectState: " in entry["problem"] for entry in rejected):
         reasons.append("if only a manifest is archived, request the snapshot by name")
     reasons += [f"{entry['store']} could not be read: {entry['problem']}" for entry in unreachable]
     if not reasons:

@@ -257,6 +257,13 @@ class TestFlood:
         assert summarize(host.scan(*findings, make_finding("backdoor"))) == [("new", "backdoor")]
         assert [event["subject"] for event in host.scan_state.pending] == ["old", "backdoor"]
 
+    def test_events_of_users_have_a_lower_limit(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr(module, "MAX_PENDING_OF_USERS", 1)
+        host, findings = Host(), [make_finding("root"), *(make_finding(name)._replace(user=1000) for name in "abc")]
+        host.scan(*findings)
+        host.scan(*findings)
+        assert sorted("user_id" in event for event in host.scan_state.pending) == [False, True]
+
 
 class TestOpenFindings:
     def test_returns_the_most_severe_first_with_their_state(self) -> None:

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.stop_condition import SPEC, StopCondition
 
@@ -124,6 +124,10 @@ def test_stop_replaces_the_results_that_it_invalidates() -> None:
     assert part.merge_fault({}, {"stopped": True, "msg": "Refused."})["stop_reason"] == "Refused."
 
 
+def poll_until_stopped(condition: StopCondition) -> str:
+    return next(filter(None, (condition.poll() for _attempt in range(1000))), "")
+
+
 def test_one_alertmanager_neither_hides_nor_delays_the_alert_of_another(monkeypatch: pytest.MonkeyPatch) -> None:
     sealed, is_injected, released = [{"labels": {"alertname": "Sealed"}}], [], threading.Event()
     condition = StopCondition({**OPTIONS, "urls": ["http://127.0.0.1:1", "http://127.0.0.1:2"]})
@@ -136,5 +140,26 @@ def test_one_alertmanager_neither_hides_nor_delays_the_alert_of_another(monkeypa
     monkeypatch.setattr(Alertmanager, "list_active_alerts", list_alerts)
     condition.start()
     is_injected.append(True)
-    assert condition.poll() == "an unexpected alert is firing: Sealed"
+    monkeypatch.setattr(stop_condition, "_POLL_SECONDS", 0.01, raising=False)
+    assert poll_until_stopped(condition) == "an unexpected alert is firing: Sealed"
+    released.set()
+
+
+def test_a_slow_alertmanager_does_not_delay_the_next_poll(monkeypatch: pytest.MonkeyPatch) -> None:
+    condition = StopCondition({**OPTIONS, "urls": ["http://127.0.0.1:1", "http://127.0.0.1:2"]})
+    alerts: list[dict[str, Any]] = []
+    released, slow_queries = threading.Event(), []
+
+    def list_alerts(server: Alertmanager, **_options: bool) -> list[dict[str, Any]]:
+        if server is condition._alertmanagers[0]:
+            slow_queries.append(server)
+            assert released.wait(20)
+        return alerts
+
+    monkeypatch.setattr(Alertmanager, "list_active_alerts", list_alerts)
+    monkeypatch.setattr(stop_condition, "_POLL_SECONDS", 0.01, raising=False)
+    assert condition.poll() == ""
+    alerts.append({"labels": {"alertname": "Sealed"}})
+    assert poll_until_stopped(condition) == "an unexpected alert is firing: Sealed"
+    assert len(slow_queries) <= 1
     released.set()

@@ -315,3 +315,21 @@ def test_a_failed_store_does_not_prevent_the_other_copies(source: Path, monkeypa
 def test_a_replaced_source_is_refused(source: Path) -> None:
     with pytest.raises(SnapshotError, match="Find out who replaced the file"):
         job.run(make_request(source, sha256="0" * 64), {})
+
+
+def test_a_failed_creation_also_reports_the_other_stores(source: Path) -> None:
+    broken, empty = MemoryStore("broken"), MemoryStore("empty")
+    broken.errors["list_snapshots"] = FileError("The manifest was modified.")
+    with pytest.raises(EscrowError, match=r"no-such-vault.*The manifest was modified"):
+        job.run(make_request(source, stores=[broken, empty]), {})
+
+
+def test_an_escrow_snapshot_that_looks_like_an_outdated_copy_is_refused(source: Path) -> None:
+    request, made = make_request(source), source.parent / "made"
+    write_archive(made, level=1)
+    escrow_of = {"sha256": job.describe(source)["sha256"]}
+    for day, fields in ((1, {"index": 1}), (2, {"index": 9}), (3, {"index": 1, "escrow_of": escrow_of})):
+        manifest = {"name": f"prod-2026110{day}T020000Z.snap", "sha256": job.describe(made)["sha256"], **fields}
+        job._store(made, request.stores[0], manifest)
+    with pytest.raises(FileError, match=r"A recovery would skip.*a copy of the older snapshot"):
+        job.run(request, {}, check_mode=True)

@@ -236,3 +236,14 @@ def test_work_directory_below_another_user_is_refused(attacker: Attacker, monkey
     for name in ("planted", "planted/recovery"):
         with pytest.raises(FileError, match="another user can write to it"):
             service_paths.make_work_directory(attacker.home / name)
+
+
+def test_parent_of_a_work_directory_needs_no_read_permission(attacker: Attacker) -> None:
+    uid = attacker.home.stat().st_uid
+    attacker.home.parent.chmod(0o711)
+    os.seteuid(uid)
+    try:
+        service_paths.make_work_directory(attacker.home / "recovery")
+    finally:
+        os.seteuid(0)
+    assert (attacker.home / "recovery").stat().st_uid == uid

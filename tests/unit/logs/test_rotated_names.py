@@ -86,6 +86,14 @@ def test_a_link_of_one_user_does_not_exclude_the_files_of_others(tmp_path: Path)
     assert plan(tmp_path, "/srv/*/logs/*.log*")[0] == ["/srv/alice/logs/app.log.[0-9]"]
 
 
+@pytest.mark.parametrize("rotated", ["shared", "current"])
+def test_an_input_may_use_the_link_of_an_application(tmp_path: Path, rotated: str) -> None:
+    create(tmp_path, f"/srv/{rotated}/app.log {{}}", "srv/shared/app.log", "srv/shared/app.log.1")
+    (tmp_path / "srv").chmod(0o777)
+    (tmp_path / "srv/current").symlink_to("shared")
+    assert plan(tmp_path, "/srv/current/*") == (["/srv/current/app.log.[0-9]"], "")
+
+
 def test_an_exclusion_uses_the_directory_name_of_the_input(tmp_path: Path) -> None:
     create(tmp_path, "/data/app.log {}", "data/app.log")
     (tmp_path / "l").symlink_to("data")

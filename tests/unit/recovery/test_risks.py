@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import server_process
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import node_checks, server_process
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.diagnosis import explain_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import (
@@ -162,6 +162,23 @@ def test_check_cannot_gain_privileges() -> None:
 
 def test_check_has_no_terminal() -> None:
     assert server_process.run_as_server(SERVER, lambda: os.getsid(0) == os.getpid())
+
+
+def test_check_does_not_enter_a_process_that_reuses_the_id() -> None:
+    with pytest.raises(RecoveryError, match="No such process"):
+        server_process.run_as_server(SERVER._replace(uid=SERVER.uid + 1), os.getuid)
+
+
+@pytest.mark.parametrize(
+    "forged", [{"kms": 1}, {"kms": None}, {"plugins": [""]}, {"key_ids": [1]}, {"audit_devices": [1]}]
+)
+def test_forged_result_of_a_check_is_rejected(monkeypatch: pytest.MonkeyPatch, forged: dict[str, Any]) -> None:
+    result = {"audit_devices": [None], "plugins": [], "key_ids": [], "kms": {}}
+    monkeypatch.setattr(node_checks, "run_as_server", lambda *_arguments: result)
+    assert node_checks.check_node(SERVER, "", {"audit_devices": [{}], "plugins": []}) == result
+    result.update(forged)
+    with pytest.raises(RecoveryError, match="invalid result"):
+        node_checks.check_node(SERVER, "", {"audit_devices": [{}], "plugins": []})
 
 
 def test_check_that_hangs_times_out(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -56,7 +56,9 @@ def make_entry(name: str, size: int = 5) -> dict[str, Any]:
 
 
 def expect_no_object(stub: Stubber) -> None:
-    stub.add_response("list_objects_v2", {}, {"Bucket": "backups", "Prefix": f"eu/{NAME}", "MaxKeys": 1})
+    stub.add_response(
+        "list_objects_v2", {"IsTruncated": False}, {"Bucket": "backups", "Prefix": f"eu/{NAME}", "MaxKeys": 1}
+    )
 
 
 def test_error_names_an_unreachable_proxy_without_its_password() -> None:

@@ -24,9 +24,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.cata
     list_store,
     summarize_stores,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotMismatchError
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import (
+    SnapshotMismatchError,
+    StoreError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.generations import read_generations
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.not_found import describe_not_found
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
@@ -266,3 +270,34 @@ def test_object_with_an_invalid_name_is_reported() -> None:
     store = S3Store({"bucket": "b"}, client)
     assert [entry.name for entry in store.list_snapshots()] == ["a.snap"]
     assert store.ignored_names == ["a=b.snap"]
+
+
+def list_one_object(key: str) -> dict[str, Any]:
+    return {"Contents": [{"Key": key, "Size": 1, "LastModified": NOW}], "IsTruncated": False}
+
+
+@pytest.mark.parametrize("field", ["NextContinuationToken", "NextMarker"])
+def test_an_empty_page_with_a_token_does_not_end_a_listing(field: str) -> None:
+    # botocore also reports False for <IsTruncated>1</IsTruncated>.
+    send = Mock(side_effect=[{"IsTruncated": False, field: "next"}, list_one_object("a.snap")] * 2)
+    store = S3Store({"bucket": "b"}, Mock(list_objects_v2=send, list_objects=send))
+    assert [entry.name for entry in store.list_snapshots()] == ["a.snap"]
+    with pytest.raises(StoreError, match="already exists"), store.writer("a.snap"):
+        pass
+
+
+def test_an_invalid_listing_does_not_block_a_request_by_name() -> None:
+    client = Mock(
+        list_objects_v2=lambda **_options: {}, head_object=lambda **_options: {"ContentLength": 1, "LastModified": NOW}
+    )
+    client.meta.method_to_api_mapping = {"list_objects_v2": "ListObjectsV2"}
+    name = "a-20261124T020000Z.snap"
+    assert [copy.entry.name for copy in list_store(S3Store({"bucket": "b"}, client), name)] == [name]
+
+
+@pytest.mark.parametrize(
+    ("problem", "advised"), [("403 InvalidObjectState: x", True), ("InvalidObjectState.snap", False)]
+)
+def test_a_name_does_not_cause_advice(problem: str, advised: bool) -> None:
+    message = describe_not_found("latest", [], [{"name": "a", "store": "s", "problem": problem}], [])
+    assert ("archived" in message) is advised

@@ -18,7 +18,7 @@ from typing import IO, Any
 
 from ...host.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
 from ...host.paths import make_directory, remove_file
-from ..errors import ListingLimitError, RefusedError, StoreError
+from ..errors import InvalidResponseError, RefusedError, StoreError
 from ..manifest import read_manifest
 from ..names import SUFFIX, taken_at
 from .base import (
@@ -89,8 +89,9 @@ class FilesystemStore:
                     entry.name: entry for entry in islice(entries, MAX_ENTRIES) if entry.is_file(follow_symlinks=False)
                 }
                 if next(entries, None):
-                    raise ListingLimitError(
-                        f"Cannot list {self._directory}: it has more than {MAX_ENTRIES} entries. Remove some."
+                    raise InvalidResponseError(
+                        f"Cannot list {self._directory}: it has more than {MAX_ENTRIES} entries. Move the files "
+                        "that are not snapshots to another directory, or request a snapshot by name."
                     )
             self.ignored_names = find_ignored_names(files)
             snapshots = []

@@ -82,13 +82,8 @@ class S3Store:
     def writer(self, name: str) -> Iterator[Upload]:
         key = self._key(name)
         # One result is enough: if the key exists, it is the first of the keys with this prefix.
-        try:
-            response = self._bucket.send("list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
-        except S3Error as error:
-            if error.status != 501:
-                raise
-            response = self._bucket.send("list_objects", f"upload {name}", Prefix=key, MaxKeys=1)
-        if any(entry["Key"] == key for entry in response.get("Contents", ())):
+        pages = list_pages(self._bucket, "list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
+        if any(entry["Key"] == key for entry in next(filter(None, (page.get("Contents") for page in pages)), ())):
             raise StoreError(
                 f"{self.label}/{name} already exists and was not overwritten. Check the clock of this host, and run "
                 "this again."

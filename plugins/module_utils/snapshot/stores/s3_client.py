@@ -19,7 +19,7 @@ from ...redaction import Redactor
 from ...text import escape_line
 from ...times import parse_retry_after
 from ...tls_errors import explain_certificate_error
-from ..errors import ManifestError, RefusedError, StoreError
+from ..errors import InvalidResponseError, ManifestError, RefusedError, StoreError
 from .response_limit import limit_responses
 
 CONNECT_TIMEOUT = 5
@@ -277,7 +277,7 @@ class Bucket:
 
     def invalid_response(self, action: str, operation: str, reason: str) -> StoreError:
         """Return the error for a successful response that cannot be used."""
-        return StoreError(f"{self._describe(action, operation)} returned an invalid response: {reason}.")
+        return InvalidResponseError(f"{self._describe(action, operation)} returned an invalid response: {reason}.")
 
     def chunks(self, body: Any, action: str, size: int) -> Iterator[bytes]:
         """Stream the body of a response. Raise StoreError if the body is incomplete."""

@@ -14,7 +14,6 @@ from collections.abc import Iterator
 from typing import Any
 
 from ...host.untrusted import estimate_memory
-from ..errors import ListingLimitError
 from .s3_client import Bucket, S3Error
 
 MAX_PAGES = 10_000
@@ -56,27 +55,24 @@ def list_pages(bucket: Bucket, operation: str, action: str, **arguments: Any) ->
         size += estimate_memory(page)
         if size > MAX_LISTING_MIB * 2**20:
             reason = f"the listing needs more than {MAX_LISTING_MIB} MiB of memory"
-            raise _limit_error(bucket, action, operation, reason)
+            raise bucket.invalid_response(action, operation, reason)
         yield page
-        if not _is_truncated(page):
+        if not _is_truncated(page, position):
             return
         next_operation, position = _get_next_request(operation, page)
         if not position or str(position) in visited:
             raise bucket.invalid_response(action, operation, "the listing is incomplete, and has no next page")
         if time.monotonic() > deadline:
-            raise _limit_error(bucket, action, operation, f"the listing was not complete after {seconds} seconds")
+            raise bucket.invalid_response(action, operation, f"the listing was not complete after {seconds} seconds")
         visited.add(str(position))
         operation = next_operation
-    raise _limit_error(bucket, action, operation, f"the listing has more than {MAX_PAGES} pages")
+    raise bucket.invalid_response(action, operation, f"the listing has more than {MAX_PAGES} pages")
 
 
-def _limit_error(bucket: Bucket, action: str, operation: str, reason: str) -> ListingLimitError:
-    return ListingLimitError(str(bucket.invalid_response(action, operation, reason)))
-
-
-def _is_truncated(page: dict[str, Any]) -> bool:
-    # botocore parses every spelling other than "true" as False.
-    if page.get("NextContinuationToken") and (page.get("Contents") or page.get("CommonPrefixes")):
+def _is_truncated(page: dict[str, Any], position: dict[str, str]) -> bool:
+    # botocore parses every spelling other than "true" as False, so a token counts unless the page only repeats it.
+    token = page.get("NextContinuationToken") or page.get("NextMarker")
+    if token and (token not in position.values() or page.get("Contents") or page.get("CommonPrefixes")):
         return True
     if "IsTruncated" in page:
         return bool(page["IsTruncated"])
