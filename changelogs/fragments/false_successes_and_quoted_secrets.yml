@@ -17,10 +17,16 @@ security_fixes:
   - A Kubernetes namespace can no longer block the roots of other namespaces with a ConfigMap.
   - vault_recovery_postcheck module - add the option ``nodes``, so that the checks never run in another cluster.
   - vault_server role - requires ``vault_server_checksum`` for a binary on the host that another user can write to.
+  - Modules and the snapshot CronJob refuse an unknown option without a value, and do not name it. It can be the end of an unquoted password.
+  - Only the standard output of kubectl chooses the port of a port forward. A Kubernetes API server could redirect the token to a local service.
+  - vault_server_config module - errors hide the values of the environment file.
 breaking_changes:
   - fluent_bit role - the default of ``fluent_bit_local_directory`` is ``/var/lib/fluent-bit/local``. On Ubuntu, another user can write to ``/var/log``.
   - A snapshot name may have only a number in parentheses, because zsh can run other text as a command.
 bugfixes:
+  - drill_fault module - a slow Alertmanager no longer delays the stop condition.
+  - A source cluster that stalls in the TLS handshake counts as not checked. It counted as stopped.
+  - An empty page of an S3 listing no longer ends the listing if it names a next page.
   - Old objects for which a store answers HTTP 500 no longer block backups, retention or escrow snapshots.
   - vault_escrow_snapshot module - a failed store no longer prevents the copies in the other stores. A flagged copy no longer counts as verified.
   - A recovery warns about a lock in the snapshot store that it cannot read.

@@ -43,6 +43,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from ansible.errors import AnsibleFilterError
+from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import hide_url
 
 
 def resolved(targets: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
@@ -54,8 +55,8 @@ def resolved(targets: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
             answers = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
         except (OSError, UnicodeError) as error:
             raise AnsibleFilterError(
-                f"Cannot resolve {host} on the controller: {error}. Set a name that resolves, or an address. "
-                "Otherwise, a failed connection would prove nothing."
+                f"Cannot resolve {hide_url(host)} on the controller: {error}. Set a name that resolves, or an "
+                "address. Otherwise, a failed connection would prove nothing."
             ) from error
         addresses = dict.fromkeys([host, *(str(answer[4][0]) for answer in answers)])
         found += [{**target, "address": address} for address in addresses]

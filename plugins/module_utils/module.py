@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
 
 from .errors import CustodesError
-from .options import empty_items, empty_options, find_misplaced_lists
+from .options import empty_items, empty_options, find_yaml_mistakes
 from .redaction import Redactor, describe_options
 from .text import escape_message, escape_result
 from .vault.products import variable_names
@@ -128,10 +128,8 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         # exactly as the task set them.
         super()._load_params()
         self._empty = empty_options(self.argument_spec, self.params)
-        # Ansible's own message would quote the whole list before it knows which values are secret.
-        for name in find_misplaced_lists(self.argument_spec, self.params):
-            message = f"Cannot run the task: {name} contains a list instead of a dictionary. Nothing was changed."
-            self.fail_json(msg=f"{message} Remove one level of brackets.", error_type="OptionError")
+        for mistake in find_yaml_mistakes(self.argument_spec, self.params):
+            self.fail_json(msg=f"Cannot run the task: {mistake}. Nothing was changed.", error_type="OptionError")
 
     def fail_json(self, msg: object, **kwargs: Any) -> NoReturn:  # type: ignore[misc]
         """Fail with a message whose control characters are escaped, because Ansible prints it to the terminal."""

@@ -31,15 +31,18 @@ def empty_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, An
     )
 
 
-def find_misplaced_lists(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the name of each option that has a list inside a list where the argument spec expects a dictionary."""
+def find_yaml_mistakes(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a description of each mistake that Ansible would report by quoting a value, which may be a secret."""
+    known = {name for option, rules in spec.items() for name in (option, *rules.get("aliases", ()))}
+    if any(params[name] is None and not str(name).startswith("_ansible_") for name in params.keys() - known):
+        yield "an unknown option has no value. Put a space after each colon, and quote each value that has a comma"
     for option, rules in spec.items():
         for name in params.keys() & {option, *rules.get("aliases", ())} if rules.get("options") else ():
             for item in params[name] if isinstance(params[name], list) else [params[name]]:
                 if isinstance(item, list):
-                    yield name
+                    yield f"{name} contains a list instead of a dictionary. Remove one level of brackets"
                 elif isinstance(item, Mapping):
-                    yield from (f"{name}.{inner}" for inner in find_misplaced_lists(rules["options"], item))
+                    yield from (f"in {name}, {inner}" for inner in find_yaml_mistakes(rules["options"], item))
 
 
 def empty_items(spec: Mapping[str, Mapping[str, Any]], values: Mapping[str, Any]) -> str | None:

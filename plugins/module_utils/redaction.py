@@ -67,8 +67,9 @@ def describe_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str,
     """
     rules = {alias: rule for name, rule in spec.items() for alias in (name, *rule.get("aliases", ()))}
     known = {name: _describe(name, rules[name], value) for name, value in params.items() if name in rules}
-    # A misspelled option may be a secret. So may its name, if a space is missing as in {token:VALUE}.
-    return {**known, **{re.split(r"[^\w.-]", str(name))[0]: HIDDEN for name in params if name not in rules}}
+    # A misspelled option may be a secret. So may a name without a value, as in {token:VALUE} or {token: A,B}.
+    unknown = (re.split(r"[^\w.-]", str(name))[0] for name in params if name not in rules and params[name] is not None)
+    return {**known, **dict.fromkeys(unknown, HIDDEN)}
 
 
 def _describe(name: str, rule: Mapping[str, Any], value: Any) -> Any:
@@ -372,6 +373,6 @@ def _find_assignments(text: str, *, quotes_are_literal: bool = False) -> Iterato
             or (not is_literal and re.fullmatch(patterns.INDIRECT_VALUE, value))
         ):
             continue
-        if not is_user or re.fullmatch(r"[^:]*:(?!\d+\Z|\$).+", value):
+        if not is_user or re.fullmatch(r"[^:]*:(?!\d+\Z|\$).+|[^:$]{8,}:", value):
             position = skip(patterns.REST_OF_VALUE, text, match.end()) if match["bare"] else match.end(group)
             yield (match.start(group), position), text[match.start(group) : position]

@@ -14,6 +14,7 @@ import re
 CONFIDENTIAL_NAME = (
     r"(?i)(?!cert_auth_private_key\Z)"  # This option holds a path.
     r"(?:.*[_.-])?(?:[^\W_]*password|passwd|pass|passphrase|pwd|secret[_-]id|[^\W_]*token|jwt|pin|"
+    r"(?:src|dest)?(?:store|key)pass|"
     r"credentials|authorization|cookie|cloud_auth|clientsecret|client_assertion|oauth2-bearer|"
     # These are the credential headers of vendors.
     r"x-[\w-]{0,60}(?:key|auth)|x-honeycomb-team|uptrace-dsn|(?:app|application|license|subscription)-key|"

@@ -5,12 +5,14 @@
 
 from __future__ import annotations
 
+import sys
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 
 import yaml
+from lab.archives import write_archive
 from lab.playbook import FORKED_MODULES, Playbook
 from unit.planted_secrets import SECRET
 
@@ -81,3 +83,38 @@ def test_a_failed_start_command_shows_its_reason_but_not_the_command(tmp_path: P
     for text in (SECRET, "unrecognized", "\x1b[2J"):
         assert text not in finished.output
     assert "failed with status 5: unit is masked \\x1b[2J (hidden)" in finished.flat_output, finished.output
+
+
+def test_roles_refuse_mistakes_without_quoting_them(tmp_path: Path) -> None:
+    tasks = [
+        include("vault_snapshot", "kubernetes"),
+        include("vault_snapshot", "preflight"),
+        include("fluent_bit", "indices"),
+        include("monitoring_rules", "check_rule_settings"),
+    ]
+    playbook = tmp_path / "play.yml"
+    playbook.write_text(yaml.safe_dump([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
+    variables = {
+        "vault_snapshot_kubernetes_image": "image",
+        "vault_snapshot_kubernetes_manifest": str(tmp_path / "cronjob.yml"),
+        "vault_snapshot_heartbeat": {f"url:https://hc/{SECRET}": None},
+        "vault_snapshot_destinations": [{"type": "filesystem", "path": "nas/backups"}],
+        "fluent_bit_indices": [{"url": "https://127.0.0.1:1", f"password:{SECRET}": None}],
+        "monitoring_rules_labels": {"note": "s." + "Ab1" * 8},
+    }
+    finished = Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run("-vvv")
+    assert SECRET not in finished.output
+    for message in ("has no value", "does not begin with a slash", "or an unknown option", "Cannot write the rules"):
+        assert message in finished.flat_output, finished.output
+
+
+def test_escrow_does_not_copy_from_a_shared_directory(tmp_path: Path) -> None:
+    (shared := tmp_path / "shared").mkdir()
+    shared.chmod(0o777)
+    write_archive(shared / "prod-20261124T020000Z.snap")
+    inventory = tmp_path / "inventory.yml"
+    host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
+    inventory.write_text(yaml.safe_dump({"all": {"hosts": {"escrow": host}}}))
+    variables = {"vault_escrow_snapshot": str(shared), "vault_escrow_host": "escrow", "vault_escrow_key_shares": ["a"]}
+    finished = Playbook(variables, tmp_path / "run", inventory, "playbooks/escrow_vault_snapshot.yml").run()
+    assert "another user can write to its directory" in finished.flat_output, finished.output

@@ -11,7 +11,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
+from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.filter.resolved import resolved
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
@@ -209,7 +212,7 @@ def test_finding_masks_the_password(line: str) -> None:
 
 def test_secret_in_the_name_of_an_option_is_hidden(capsys: pytest.CaptureFixture[str]) -> None:
     module, store = Runner(capsys, "vault_snapshot_store_info"), {**STORE, "session_token:Sesame": None}
-    assert "Unsupported parameters" in module.fails(stores=[store])["msg"]
+    assert "an unknown option has no value" in module.fails(stores=[store])["msg"]
     assert "Sesame" not in module.output
     assert find_inline_secrets({"vault": {"token:Sesame": None}}) == ["vault"]
 
@@ -233,3 +236,21 @@ def test_password_in_place_of_a_credential_name_is_hidden(tmp_path: Path) -> Non
 def test_url_in_place_of_a_path_is_not_quoted() -> None:
     with pytest.raises(ValueError, match=r"^Cannot use a URL as a path"):
         controller_path("https://bucket/a.snap?X-Amz-Signature=Sesame")
+
+
+def test_rest_of_a_password_with_a_comma_is_not_shown(capsys: pytest.CaptureFixture[str]) -> None:
+    store = yaml.safe_load("{type: s3, bucket: b, secret_key: ab,restOfThePassword}")
+    runner = Runner(capsys, "vault_snapshot_store_info", stores=[store])
+    assert "in stores, an unknown option has no value" in runner.fails()["msg"]
+    assert "restOfThePassword" not in runner.output
+
+
+@pytest.mark.parametrize("command", ["curl -u sk_live_abcdef: https://api", "keytool -list -storepass abcdef"])
+def test_more_passwords_in_commands_are_recognized(command: str) -> None:
+    assert find_inline_secrets({"command": command.split()}) == ["command"]
+    assert "abcdef" not in hide_in_file(command)
+
+
+def test_host_that_cannot_be_resolved_is_shown_without_credentials() -> None:
+    with pytest.raises(AnsibleFilterError, match=r"postgres://\(hidden\)@db on"):
+        resolved([{"host": "postgres://app:a..b@db"}])

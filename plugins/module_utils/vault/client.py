@@ -23,7 +23,7 @@ from typing import Any, Optional
 from urllib.parse import unquote
 
 from ..host.deadline import convert_parser_errors, finish_in_time, require_progress
-from ..host.untrusted import DataError, ignore_redirects, limit_response
+from ..host.untrusted import DataError, limit_response, restrict_session
 from .connection import Connection
 from .encoding import CHUNK, decode_chunks
 from .errors import (
@@ -69,7 +69,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
             session = requests.Session()
         # If trust_env were enabled, REQUESTS_CA_BUNDLE and .netrc would override the operator's settings.
         session.trust_env = False
-        ignore_redirects(session)
+        restrict_session(session)
         session.verify = connection.verify
         session.cert = connection.client_cert
         self.route = Route(connection)

@@ -250,6 +250,8 @@ class ServerFiles:
         # Exit code 2 means that there are only warnings, or that the program crashed.
         if code not in (0, 2) or _CRASH in err or _UNKNOWN_OPTION in out:
             output = "; ".join(parse_problems(out)) or (out + err).strip()
+            for value in sorted(_list_values(self._desired.environment.content), key=len, reverse=True):
+                output = output.replace(value, HIDDEN.strip())
             raise VaultConfigError(
                 f"The server rejected the new configuration {self._desired.config.path}: "
                 f"{hide_in_file(output.replace(stage, 'STAGE'), is_message=True)}. "
@@ -264,6 +266,12 @@ class ServerFiles:
         if code != 0:
             output = (out + err).strip().replace(unit, self._desired.unit.path)
             raise VaultConfigError(f"systemd rejected the new unit: {output[-1500:]} Nothing was changed.")
+
+
+def _list_values(environment: str) -> list[str]:
+    """Return the values of an environment file that are long enough to be secrets, also as Go quotes them."""
+    quoted = re.findall(r'(?ms)^\w+="((?:[^"\\]|\\.){8,})"', environment)
+    return [form for value in quoted for form in (value, re.sub(r"\\(.)", r"\1", value))]
 
 
 def account(name: str, *, check: bool = False) -> Account:

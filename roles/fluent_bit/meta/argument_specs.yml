@@ -61,7 +61,7 @@ argument_specs:
         type: list
         elements: dict
         default: []
-        # The module checks the options. Ansible would quote an invalid item with its password.
+        # The tasks check the options. Ansible would quote an invalid item with its password.
       fluent_bit_outage_hours:
         description: Longest backend outage to tolerate without losing log lines, in hours.
         type: float

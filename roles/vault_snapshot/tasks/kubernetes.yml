@@ -19,6 +19,14 @@
       | union(['heartbeat.url'] if vault_snapshot_heartbeat is not mapping or 'url' in vault_snapshot_heartbeat else []) | sort }}
   when: __vault_snapshot_inline_secrets | length > 0
 
+# YAML reads {url:SECRET}, and the end of an unquoted password with a comma, as a name without a value.
+- name: Fail if an option has no value
+  ansible.builtin.fail:
+    msg: >-
+      Cannot write the CronJob: an option in vault_snapshot_vault, vault_snapshot_destinations or vault_snapshot_heartbeat has no value, and its name
+      may be a secret. Nothing was written. Put a space after each colon, quote each value that has a comma, and omit the options that you do not need.
+  when: "[vault_snapshot_vault, vault_snapshot_destinations, vault_snapshot_heartbeat] | to_json is search('\": null')"
+
 - name: Create a temporary directory for the agent
   ansible.builtin.tempfile:
     state: directory

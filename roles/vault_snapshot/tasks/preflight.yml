@@ -38,5 +38,9 @@
     - name: a destination
       met: "{{ vault_snapshot_destinations | length > 0 }}"
       message: vault_snapshot_destinations is empty. Add a destination.
+    # A later loop would print a URL with its password.
+    - name: absolute paths
+      met: "{{ __vault_snapshot_directories | reject('match', '/') | list | length == 0 }}"
+      message: The path of a filesystem destination does not begin with a slash. For a network share, mount it and set the mount point.
   loop_control:
     label: "{{ item.name }}"

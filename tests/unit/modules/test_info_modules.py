@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client
 from unit.modules.runner import Runner, for_vault
 from unit.vault.fake import OTHER, URL, Clock, FakeVault, down, errors, node, refused
 
@@ -137,6 +138,11 @@ class TestSecret:
         assert VALUE not in run.output
         assert clock.slept == []
 
+    def test_does_not_return_a_field_that_ansible_would_decode(self, run: Runner, vault: FakeVault) -> None:
+        vault.on("GET", "kv/b", {"data": {"a": {"__ansible_type": "x"}}})
+        assert run(path=["kv/b"])["readable"]
+        assert "contains the text '__ansible'" in run.fails(path=["kv/b"], values=True, no_log=True)["msg"]
+
     def test_fails_without_a_path(self, run: Runner, vault: FakeVault) -> None:
         assert "the path option is empty" in run.fails(path=[])["msg"]
         assert vault.seen == []
@@ -235,3 +241,14 @@ class TestPreflight:
         (tmp_path / "init.json").write_text(json.dumps({"root_token": "hvs.t"}))
         run(check=check)
         assert (tmp_path / "init.json").exists() is check
+
+
+def test_postcheck_does_not_follow_a_leader_that_is_not_listed(
+    vault: FakeVault, capsys: Capture, clock: Clock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    node(vault, URL, 429, leader=OTHER)
+    node(vault, OTHER)
+    monkeypatch.setattr(client, "time", clock)
+    run = for_vault(capsys, "vault_recovery_postcheck", token="hvs.t", started_at="2026-11-24T02:00:00Z")
+    assert "is the leader of its cluster" in run.fails(nodes=[URL])["msg"]
+    assert vault.tokens_at(OTHER) == set()

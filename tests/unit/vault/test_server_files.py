@@ -303,3 +303,11 @@ def test_missing_account_fails_except_in_check_mode() -> None:
 
 def test_valid_configuration_has_no_problems() -> None:
     assert parse_problems("[ success ] Parse Configuration\n[ warning ] HCP link: failure ] HCP link: x\n") == []
+
+
+def test_error_hides_the_values_of_the_environment(host: Host) -> None:
+    host.diagnosed = (1, "", 'parse "u:a "s3cret@proxy": invalid userinfo')
+    files = host.files()
+    files._desired = files._desired._replace(environment=TextFile(host.path("env"), 'A="u:a \\"s3cret@proxy"\n'))
+    with pytest.raises(VaultConfigError, match=r'parse "\(hidden\)": invalid'):
+        files.apply()
