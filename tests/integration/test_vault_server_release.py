@@ -50,7 +50,7 @@ def archive(tmp_path: Path) -> Path:
     return file
 
 
-def install(tmp_path: Path, releases: Path, file: Path, *arguments: str) -> Finished:
+def install(tmp_path: Path, releases: Path, file: Path, *arguments: str, **overrides: Any) -> Finished:
     method = "archive" if file.suffix == ".gz" else "binary"
     tasks = {"name": "custodes.security_dr.vault_server", "tasks_from": f"install_{method}"}
     play: dict[str, Any] = {"hosts": "localhost", "gather_facts": False}
@@ -63,6 +63,7 @@ def install(tmp_path: Path, releases: Path, file: Path, *arguments: str) -> Fini
         "vault_server_checksum": f"sha256:{hashlib.sha256(file.read_bytes()).hexdigest()}",
         "vault_server_releases_directory": str(releases),
         "__vault_server_program": str(tmp_path / "link"),
+        **overrides,
     }
     return Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run(*arguments)
 
@@ -133,3 +134,11 @@ def test_directory_writable_by_others_is_refused(tmp_path: Path, kind: str, requ
         )
         assert "shared), but root runs the program." in refused.flat_output
     assert list(shared.iterdir()) == []
+
+
+@as_root
+def test_program_of_another_user_needs_a_checksum(tmp_path: Path, root_only: Path, binary: Path) -> None:
+    os.chown(binary, 12345, 12345)
+    refused = install(tmp_path, root_only, binary, vault_server_binary_on_host=True, vault_server_checksum="")
+    assert "root would run it" in refused.flat_output
+    assert list(root_only.iterdir()) == []

@@ -116,11 +116,15 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     # Each node was a standby when it restarted, and all other nodes were available.
     assert [(own, others) for _name, own, others in restarts] == [(429, {200, 429})] * 3
 
-    # Simulate a new cluster in which the other nodes are not installed yet.
+    # The units report that they are active, but no node responds.
     cluster.destroy()
+    restarts.clear()
+    assert "it is running, but no node responds" in run(play("vault"), limit="vault-1")
+    assert restarts == []
+
+    # Simulate a new cluster in which the other nodes are not installed yet.
     cluster.nodes[0].data.mkdir()
     cluster.nodes[0].start()
-    restarts.clear()
     output = run(play("vault"), limit="vault-1")
     assert "vault-1 is not initialized" in output
     assert restarts == [("vault-1", 501, {None})]
