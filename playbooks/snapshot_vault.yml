@@ -8,7 +8,7 @@
 # vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve  Same as for recover_vault.
 # vault_snapshot_auth  Authentication options for the Vault modules, such as auth_method, role_id and secret_id. Default:
 #   VAULT_TOKEN or ~/.vault-token. The token needs only `read` on sys/storage/raft/snapshot.
-# vault_snapshot_dest  Output file or existing directory on the controller.
+# vault_snapshot_dest  Output file or directory on the controller. A missing directory must end with a slash.
 # vault_snapshot_max_age  Reuse an existing verified snapshot if it is no older than this number of seconds.
 
 - name: Check that --limit includes all required hosts

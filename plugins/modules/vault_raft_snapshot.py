@@ -35,8 +35,8 @@ attributes:
 options:
   dest:
     description:
-      - Path to the new file or to an existing directory. For a directory, the file name is built from the cluster name
-        and a timestamp.
+      - Path to the new file or to a directory. For a directory, the file name is built from the cluster name and a
+        timestamp. If the path ends with a slash, the module creates a missing directory with mode 0700.
     type: path
     required: true
   max_age:
@@ -130,12 +130,12 @@ duration:
 """
 
 from datetime import datetime, timedelta, timezone
-from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import (
     SnapshotFile,
     find_recent,
+    prepare_dest,
     take_snapshot,
 )
 
@@ -166,7 +166,8 @@ def main() -> None:
     )
 
     def action() -> dict[str, object]:
-        dest, max_age = Path(module.params["dest"]), timedelta(seconds=module.params["max_age"])
+        dest = prepare_dest(module.params["dest"], module.check_mode)
+        max_age = timedelta(seconds=module.params["max_age"])
         recent = find_recent(dest, max_age, datetime.now(timezone.utc)) if max_age else None
         if recent is not None:
             return describe(recent)

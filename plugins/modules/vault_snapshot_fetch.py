@@ -43,7 +43,8 @@ options:
     default: latest
   dest:
     description:
-      - Path to the new file or to an existing directory. If this is a directory, the snapshot keeps its name.
+      - Path to the new file or to a directory. If this is a directory, the snapshot keeps its name.
+      - If the path ends with a slash, the module creates a missing directory with mode 0700.
       - An existing file with that name is replaced, so do not use the directory of a snapshot store.
     type: path
     required: true
@@ -173,9 +174,9 @@ key_counts:
 """
 
 from datetime import datetime, timezone
-from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import LATEST, fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
@@ -201,7 +202,7 @@ def main() -> None:
         fetched = fetch(
             stores,
             options["name"],
-            Path(options["dest"]),
+            prepare_dest(options["dest"], module.check_mode),
             options["candidates"],
             now,
             module.check_mode,

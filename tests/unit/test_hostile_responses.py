@@ -185,3 +185,12 @@ def test_incomplete_response_is_an_error() -> None:
     response = b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n[]"
     with serve(lambda peer: peer.sendall(response)) as url, pytest.raises(AlertingError, match="before the end"):
         Http(url)("GET", "/")
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "message"),
+    [(200, b"<!DOCTYPE html><html><br>", "is a web page"), (404, b"", "does not contain the bucket name")],
+)
+def test_s3_explains_a_wrong_endpoint(status: int, body: bytes, message: str) -> None:
+    with answer(status, body) as url, pytest.raises(StoreError, match=message):
+        open_bucket(url).send("list_objects_v2", "list")

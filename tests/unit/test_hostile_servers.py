@@ -69,7 +69,7 @@ def open_bucket(url: str) -> Bucket:
 
 def download_from_s3(url: str) -> None:
     bucket = open_bucket(url)
-    list(bucket.chunks(bucket.send("get_object", "read", Key="a")["Body"], "read", 1024))
+    list(bucket.chunks(bucket.send("get_object", "read", Key="a")["Body"], "a", "read", 1024))
 
 
 CLIENTS: dict[str, Callable[[str], object]] = {

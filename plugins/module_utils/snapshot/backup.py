@@ -26,12 +26,12 @@ from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
 from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store, may_affect_one_item
 from .download import SNAPSHOT_API, file_name
-from .errors import SnapshotCorruptError, StoreError
+from .errors import ManifestError, RefusedError, SnapshotCorruptError, StoreError
 from .generations import MAX_REPORTED, describe_previous, read_generations
 from .manifest import Origin
 from .pruning import delete_snapshots, select_expired
-from .retention import Retention
-from .stores.base import Store, StoredSnapshot
+from .settings import Destination
+from .stores.base import StoredSnapshot
 from .verification import verify_new_copy
 
 MAX_QUEUED_CHUNKS = 8
@@ -57,20 +57,6 @@ MAX_SKIP_WARNINGS = 10
 
 ABANDONED_AGE = timedelta(days=1)
 """Incomplete files older than this were left by a killed run."""
-
-
-@dataclass(frozen=True)
-class Destination:
-    """A store for a copy of the snapshot.
-
-    Attributes:
-        required: whether the run fails if this store does not get a verified copy.
-        retention: retention rules. If None, no snapshot is deleted.
-    """
-
-    store: Store
-    required: bool = True
-    retention: Retention | None = None
 
 
 class _DiscardedError(Exception):
@@ -142,6 +128,7 @@ class Upload:
             self.entries = [copy.entry for copy in copies]
             valid_copies = iter_valid_copies(copies, now, self._warn_skipped)
             self.last_good = next((manifest for _copy, manifest in valid_copies), None)
+            self.has_lost_manifests &= self.last_good is None
         except FileError as error:
             # If only the manifests fail, the upload shows whether the store works.
             if not (self.entries and may_affect_one_item(error)):
@@ -237,6 +224,8 @@ class Upload:
             with isolate_store(self.store):
                 self.entries = self.store.list_snapshots()
                 self.kept = len(self.entries)
+                if self._manifest and self._manifest["name"] not in {entry.name for entry in self.entries}:
+                    raise StoreError("its listing lacks the new snapshot, so a recovery cannot find it either.")
                 if rule := self.destination.retention:
                     expired = select_expired(self.store, self.entries, now, rule, own_names, self._warn_skipped, newest)
                     if forget:
@@ -265,7 +254,11 @@ class Upload:
         pruned = set(self.pruned)
         return [Copy(self.store, entry) for entry in self.entries if entry.name not in pruned]
 
-    def _warn_skipped(self, copy: Copy, reason: str) -> None:
+    def _warn_skipped(self, copy: Copy, reason: object) -> None:
+        # A refusal does not count, because credentials that can only write are refused in every run.
+        self.has_lost_manifests |= isinstance(reason, FileError) and not isinstance(
+            reason, (ManifestError, RefusedError)
+        )
         warning = f"{copy.entry.name} in {self.label} does not count as a valid snapshot. {reason}"
         if warning not in self.warnings and len(self.warnings) < MAX_SKIP_WARNINGS:
             self.warnings.append(warning)
@@ -329,7 +322,7 @@ def store_snapshot(
     """Store a snapshot in every destination that has not failed yet.
 
     Args:
-        taken_at: time of the snapshot, UTC. It is advanced one second at a time until the name is unique.
+        taken_at: time of the snapshot, UTC. It is advanced by up to five seconds, so that the name is unique.
         first_byte_timeout: seconds to wait for the first byte. The server reads its whole database first.
         describe: function that returns the manifest for the name, the metadata and the time of the snapshot.
         read_back: see `verify_copy`.
@@ -342,10 +335,9 @@ def store_snapshot(
     """
     used_names = {entry.name for upload in uploads for entry in upload.entries}
     taken_at = taken_at.astimezone(timezone.utc).replace(microsecond=0)
-    required_names = {entry.name for upload in uploads if upload.destination.required for entry in upload.entries}
-    # Files in an optional destination must not move the snapshot to another day in the other destinations.
+    # Files in one destination must not move the snapshot to another day in the other destinations.
     limit = taken_at + timedelta(seconds=5)
-    while file_name(origin, taken_at) in (used_names if taken_at < limit else required_names):
+    while taken_at < limit and file_name(origin, taken_at) in used_names:
         taken_at += timedelta(seconds=1)
     name = file_name(origin, taken_at)
     running = [upload for upload in uploads if upload.problem is None]

@@ -238,12 +238,12 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
 
 
 def iter_valid_copies(
-    copies: Iterable[Copy], now: datetime, on_skip: Callable[[Copy, str], None] = lambda _copy, _reason: None
+    copies: Iterable[Copy], now: datetime, on_skip: Callable[[Copy, object], None] = lambda _copy, _reason: None
 ) -> Iterator[tuple[Copy, dict[str, Any]]]:
     """Yield the valid snapshots (verified and not flagged) with their manifests, newest first. Reads manifests lazily.
 
     Args:
-        on_skip: function that receives each flagged or unreadable copy, and the reason.
+        on_skip: function that receives each flagged or unreadable copy, and the reason or the error.
 
     Raises:
         FileError: the store fails for MAX_UNREADABLE_MANIFESTS manifests in a row. Damaged manifests do not count.
@@ -256,7 +256,7 @@ def iter_valid_copies(
             failure_count += not affects_one_item(error)
             if failure_count >= MAX_UNREADABLE_MANIFESTS:
                 raise
-            on_skip(copy, str(error))
+            on_skip(copy, error)
             continue
         failure_count = 0
         if manifest is not None and manifest.get("flagged"):

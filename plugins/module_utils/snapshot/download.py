@@ -12,7 +12,8 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError, new_file
+from ..host.files import FileError, explain, new_file
+from ..host.paths import make_directory
 from ..vault.audit import read_declared_devices
 from ..vault.client import VaultClient
 from ..vault.errors import VaultConfigError
@@ -90,6 +91,16 @@ def find_recent(dest: Path, max_age: timedelta, now: datetime) -> SnapshotFile |
     if now - taken_at > max_age or snapshot.info is None:
         return None
     return SnapshotFile(snapshot.path, snapshot.info, snapshot.manifest or {}, taken_at, 0.0, True)
+
+
+def prepare_dest(dest: str, check: bool) -> Path:
+    """Return the option `dest` as a path. If it ends with a slash, create the directory. Raises FileError."""
+    if dest.endswith("/") and not check:
+        try:
+            make_directory(dest)
+        except OSError as error:
+            raise FileError(f"Cannot use the directory {dest}: {explain(error)}. Create it manually.") from error
+    return Path(dest)
 
 
 def take_snapshot(

@@ -246,7 +246,7 @@ class _Run:
         manifest = build_manifest(name, info, origin, taken_at, self._get_flag_reason(info, origin))
         # A forged manifest in a store can cause a healthy snapshot to be flagged. If the snapshot is healthy compared
         # with this host's last one, or there is none, remember it anyway, so that the retention rules protect it.
-        if not manifest["flagged"] or not self._compare_with_own(info, origin):
+        if not manifest["flagged"] or not (self._is_uncompared() or self._compare_with_own(info, origin)):
             self.healthy_manifest = manifest
         return manifest
 
@@ -277,7 +277,7 @@ class _Run:
         past = [one.last_good for one in required if _parse_taken_at(one.last_good) <= self.started + MAX_CLOCK_SKEW]
         for other in (self.state.last_good, *past):
             reason = reason or flagging.get_flag_reason(info, origin, other, self.settings.max_key_loss_percent)
-        if self.state.last_good is None and any(upload.has_lost_manifests for upload in required):
+        if self._is_uncompared():
             reason = reason or "it cannot be compared with the previous snapshots, whose manifests are unreadable"
         if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
             self.report.warnings.append(
@@ -289,6 +289,10 @@ class _Run:
             self.report.warnings.append(f"Accepted because the accept_flagged option is set: {reason}.")
             return None
         return reason
+
+    def _is_uncompared(self) -> bool:
+        lost = (upload.has_lost_manifests for upload in self.uploads if upload.destination.required)
+        return self.state.last_good is None and any(lost)
 
     def _compare_with_own(self, info: SnapshotInfo, origin: Origin) -> str | None:
         """Return the reason to flag a snapshot, compared with the last healthy snapshot that this host took."""

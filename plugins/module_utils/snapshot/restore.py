@@ -256,9 +256,13 @@ def restore(
             uploader.upload(SNAPSHOT_API + ("-force" if force else ""), file, upload_timeout)
         except VaultApiError as error:
             hint = _explain_seal_mismatch(before) if "snapshot-force" in " ".join(error.errors) else ""
-            message = f"The leader refused the snapshot: {error}{hint}"
-            # A proxy can return 502 or a higher status after the leader has received the snapshot.
-            raise mark_unchanged(VaultApiError(message, error.status, error.errors), error.status < 502) from error
+            # A proxy can fail after the leader has received the snapshot.
+            is_refused = error.status < (502 if error.errors else 500)
+            start = (
+                "The leader refused the snapshot" if is_refused else "It is unknown whether the snapshot was restored"
+            )
+            failure = VaultApiError(f"{start}: {error}{hint}", error.status, error.errors)
+            raise mark_unchanged(failure, is_refused) from error
         except (VaultRateLimitError, VaultPermissionError, VaultAuthError) as error:
             raise mark_unchanged(type(error)(f"The leader refused the snapshot: {error}")) from error
         except VaultUnreachableError as error:

@@ -14,9 +14,9 @@ from ..errors import ConfigError
 from ..vault.approle import check_role_path
 from ..vault.connection import Connection
 from ..vault.products import read_variable
-from .backup import Destination
 from .retention import Retention
 from .stores import open_store
+from .stores.base import Store
 
 _ENVIRONMENT_FALLBACKS = {
     "url": "ADDR",
@@ -43,6 +43,20 @@ _KNOWN_OPTIONS = {
     "recovery_role",
     *_NUMERIC_OPTIONS,
 }
+
+
+@dataclass(frozen=True)
+class Destination:
+    """A store for a copy of the snapshot.
+
+    Attributes:
+        required: whether the run fails if this store does not get a verified copy.
+        retention: retention rules. If None, no snapshot is deleted.
+    """
+
+    store: Store
+    required: bool = True
+    retention: Retention | None = None
 
 
 @dataclass(frozen=True)

@@ -54,6 +54,11 @@ class TestTake:
         assert len(cluster.sent("GET", API)) == 1
         assert "theSecretId" not in run.output
 
+    def test_trailing_slash_means_a_directory(self, run: Runner, tmp_path: Path) -> None:
+        run(dest=f"{tmp_path}/new/", check=True)
+        assert not (tmp_path / "new").exists()
+        assert Path(run(dest=f"{tmp_path}/new/")["path"]).parent == tmp_path / "new"
+
     def test_takes_a_snapshot_on_every_run_without_max_age(self, run: Runner, cluster: FakeVault) -> None:
         assert [run()["changed"], run()["changed"]] == [True, True]
         assert len(cluster.sent("GET", API)) == 2

@@ -32,6 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.mani
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import time_in_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import Retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import (
     s3_client,
     s3_listing,
@@ -74,7 +75,7 @@ def test_optional_store_that_hangs_is_abandoned(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(backup, "OPTIONAL_SCAN_SECONDS", 0.01)
     store, release = MemoryStore("a"), threading.Event()
     monkeypatch.setattr(store, "list_snapshots", lambda: release.wait(30) and [])
-    upload = backup.Upload(backup.Destination(store, required=False))
+    upload = backup.Upload(Destination(store, required=False))
     backup.scan_destinations([upload], NOW)
     release.set()
     assert "not complete" in (upload.problem or "")
@@ -180,7 +181,7 @@ def test_flag_does_not_remove_the_protection_of_an_own_key_generation() -> None:
         store.add(NOW - days * DAY, passport={"key_generation": generation}, flagged=flag)
         for days, generation, flag in [(9, "old", None), (8, "old", "forged"), (7, "new", None), (1, "new", None)]
     ]
-    upload = backup.Upload(backup.Destination(store, retention=Retention(0, 1, keep_key_generations=True)))
+    upload = backup.Upload(Destination(store, retention=Retention(0, 1, keep_key_generations=True)))
     upload.prune(NOW, names)
     assert upload.pruned == [names[2]]
 

@@ -15,11 +15,12 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.job import _find_existing
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.backup import Destination, Upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.backup import Upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import Retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
 from unit.snapshot.test_fetch import DAY, add

@@ -13,6 +13,7 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import backup
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.settings import Destination
 from unit.snapshot.test_fetch import make_snapshot
 from unit.snapshot.world import NOW, MemoryStore
 
@@ -37,8 +38,8 @@ def store_everywhere(*uploads: backup.Upload) -> None:
 def test_stalled_optional_upload_is_abandoned(release: threading.Event, step: str) -> None:
     stalled = MemoryStore("b")
     setattr(stalled, step, lambda: release.wait(10) or release.set() or True)
-    required = backup.Upload(backup.Destination(MemoryStore("a")))
-    optional = backup.Upload(backup.Destination(stalled, required=False))
+    required = backup.Upload(Destination(MemoryStore("a")))
+    optional = backup.Upload(Destination(stalled, required=False))
     store_everywhere(required, optional)
     release.set()
     optional.join()
@@ -50,14 +51,14 @@ def test_stalled_optional_upload_is_abandoned(release: threading.Event, step: st
 def test_slow_required_upload_is_awaited(release: threading.Event) -> None:
     store = MemoryStore("a")
     store.on_write = lambda: release.wait(0.5) or release.set()
-    upload = backup.Upload(backup.Destination(store))
+    upload = backup.Upload(Destination(store))
     store_everywhere(upload)
     assert upload.verified
 
 
 @pytest.mark.parametrize("required", [True, False])
 def test_only_optional_maintenance_is_abandoned(release: threading.Event, required: bool) -> None:
-    upload = backup.Upload(backup.Destination(MemoryStore("a"), required=required))
+    upload = backup.Upload(Destination(MemoryStore("a"), required=required))
     upload.maintain(lambda: release.wait(0.1 if required else 30))
     assert bool(upload.prune_problem) == bool(upload.warnings) == (not required)
 
@@ -71,8 +72,8 @@ def test_optional_upload_cannot_pause_the_download_for_a_required_one(
     resume = threading.Event()
     store = MemoryStore("b")
     store.on_write = lambda: resume.wait(5 if has_required else 0.5) or resume.set()
-    required = [backup.Upload(backup.Destination(MemoryStore("a")))] if has_required else []
-    optional = backup.Upload(backup.Destination(store, required=False))
+    required = [backup.Upload(Destination(MemoryStore("a")))] if has_required else []
+    optional = backup.Upload(Destination(store, required=False))
     store_everywhere(optional, *required)
     resume.set()
     optional.join()

@@ -11,6 +11,8 @@ import os
 import re
 import socket
 import threading
+from contextlib import nullcontext
+from io import BytesIO
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -32,11 +34,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetc
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.generations import read_generations
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.not_found import describe_not_found
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_upload import is_stored
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from botocore.response import StreamingBody
 from lab import archives
 from unit.snapshot.test_fetch import DAY, add
 from unit.snapshot.test_job import serve, world  # noqa: F401 - world is a fixture
@@ -301,3 +306,52 @@ def test_an_invalid_listing_does_not_block_a_request_by_name() -> None:
 def test_a_name_does_not_cause_advice(problem: str, advised: bool) -> None:
     message = describe_not_found("latest", [], [{"name": "a", "store": "s", "problem": problem}], [])
     assert ("archived" in message) is advised
+
+
+@pytest.mark.parametrize(("count", "status"), [(5, 500), (2, 503), (2, 400)])
+def test_unreadable_manifests_do_not_end_the_check_for_lost_data(
+    world: World,  # noqa: F811
+    monkeypatch: pytest.MonkeyPatch,
+    count: int,
+    status: int,
+) -> None:
+    store = world.store("a")
+    old = [store.add(NOW - day * DAY, index=1, key_counts={"logical": 40}) for day in range(1, count + 1)]
+
+    def read_manifest(name: str) -> Any:
+        if name in old:
+            raise S3Error("failed", "Error", status)
+        return store.manifests.get(name)
+
+    monkeypatch.setattr(store, "read_manifest", read_manifest)
+    assert [run_day(world, 1), run_day(world, 1)] == ["flagged", "flagged"]
+    old.clear()
+    assert run_day(world, 1) == "flagged"
+
+
+def test_listing_without_the_new_snapshot_is_reported(world: World, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
+    monkeypatch.setattr(world.store("a"), "list_snapshots", list)
+    serve(world.vault, archives.archive())
+    assert "lacks the new snapshot" in world.run().destinations[0]["prune_problem"]
+
+
+@pytest.mark.parametrize("content_range", ["bytes 2-3/4", ""])
+def test_download_continues_after_a_lost_connection(content_range: str) -> None:
+    rest = {"Body": StreamingBody(BytesIO(b"cd"), 2), "ContentRange": content_range}
+    client = Mock(get_object=Mock(side_effect=[{"Body": StreamingBody(BytesIO(b"ab"), 4)}, rest]))
+    client.meta.method_to_api_mapping = {"get_object": "GetObject"}
+    expectation = nullcontext() if content_range else pytest.raises(StoreError, match="got no response")
+    with expectation, S3Store({"bucket": "b"}, client).reader("a.snap") as chunks:
+        assert b"".join(chunks) == b"abcd"
+    assert client.get_object.call_args.kwargs["Range"] == "bytes=2-"
+
+
+@pytest.mark.parametrize("options", [{"prefix": "a//b"}, {"prefix": "a/../b"}, {"proxies": {"all": "http://proxy"}}])
+def test_option_that_a_store_would_misread_is_refused(options: dict[str, Any]) -> None:
+    with pytest.raises(StoreError, match=next(iter(options))):
+        open_store({"type": "s3", "bucket": "b", **options})
+
+
+@pytest.mark.parametrize("head", [{}, S3Error("denied", "AccessDenied", 403)])
+def test_copy_is_read_back_if_a_proxy_breaks_head_requests(head: Any) -> None:
+    assert is_stored(Mock(send=Mock(side_effect=[head])), "key", "read", Mock(algorithm="sha256")) is None

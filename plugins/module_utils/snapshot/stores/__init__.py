@@ -76,6 +76,11 @@ def _check_s3(options: Mapping[str, Any]) -> None:
             raise StoreError(
                 f"{subject} sets {name} to {value!r}. Valid values: {', '.join(choices[:-1])} or {choices[-1]}."
             )
+    # Some services remove such parts from a key but not from the prefix of a listing, which is then empty.
+    if (prefix := options.get("prefix", "").strip("/")) and {"", ".", ".."} & set(prefix.split("/")):
+        raise StoreError(f"{subject} has a prefix with '//', '.' or '..'. Remove that part of the prefix.")
+    if set(options.get("proxies", ())) - {"http", "https"}:
+        raise StoreError(f"{subject} has an unknown key in proxies. Valid keys: http or https.")
     for pair in _REQUIRED_TOGETHER:
         if len(set(pair) & set(options)) == 1:
             raise StoreError(f"{subject} needs {' and '.join(pair)} together. Set both or neither.")

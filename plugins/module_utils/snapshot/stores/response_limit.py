@@ -20,10 +20,13 @@ MAX_XML_NODES = 500_000
 MAX_NAMESPACE_LENGTH = 256
 
 
-def _check_xml(body: bytes) -> None:
+def _check_xml(body: bytes, status: int) -> None:
     """Raise DataError for XML that would expand in botocore's parser. botocore itself handles malformed XML."""
     from xml.parsers import expat  # noqa: PLC0415 - not needed for directories
 
+    # botocore would report this page as HTTP 500.
+    if status == 200 and body[:100].lstrip().lower().startswith((b"<!doctype html", b"<html")):
+        raise DataError("it is a web page")
     nodes = 0
 
     def check_doctype(_name: str, _system_id: Any, _public_id: Any, has_declarations: int) -> None:
@@ -71,7 +74,7 @@ def limit_responses(client: Any, label: str, timeout: float) -> None:
             return response
         try:
             response._content = join_chunks(response.raw.stream(), MAX_RESPONSE_BYTES)  # noqa: SLF001 - no setter
-            _check_xml(response.content)
+            _check_xml(response.content, response.status_code)
         except DataError as error:
             response.raw.close()
             raise StoreError(

@@ -148,7 +148,7 @@ class S3Store:
         action = f"read {name}"
         body = self._bucket.send("get_object", action, Key=self._key(name))["Body"]
         try:
-            chunks = self._bucket.chunks(body, action, _CHUNK)
+            chunks = self._bucket.chunks(body, self._key(name), action, _CHUNK)
             yield limit_size(chunks, name, self._written[name].size) if name in self._written else chunks
         finally:
             body.close()
@@ -191,7 +191,7 @@ class S3Store:
         def read() -> bytes:
             data = bytearray()
             with closing(body):
-                for chunk in self._bucket.chunks(body, action, _CHUNK):
+                for chunk in self._bucket.chunks(body, self._key(name) + MANIFEST_SUFFIX, action, _CHUNK):
                     data += chunk
                     if len(data) > MAX_LENGTH:
                         break

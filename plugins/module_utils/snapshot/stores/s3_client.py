@@ -9,7 +9,7 @@ import os
 import ssl
 import sys
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
+from contextlib import ExitStack, closing, suppress
 from datetime import datetime
 from functools import partial
 from typing import Any
@@ -18,9 +18,9 @@ from ...host.deadline import SlowResponseError
 from ...redaction import Redactor
 from ...text import escape_line
 from ...times import parse_retry_after
-from ...tls_errors import explain_certificate_error
 from ..errors import InvalidResponseError, ManifestError, RefusedError, StoreError
 from .response_limit import limit_responses
+from .s3_advice import get_advice, get_no_response_advice
 
 CONNECT_TIMEOUT = 5
 """Timeout in seconds. urllib3 also uses it while it sends a body, so a stalled upload times out too."""
@@ -28,30 +28,6 @@ CONNECT_TIMEOUT = 5
 TIMEOUT = 60
 RETRIES = 3
 
-_ADVICE = {
-    "NoSuchBucket": "Create the bucket, or correct the bucket, region or endpoint_url option.",
-    "NoSuchKey": "List the snapshots in this store, and use one of them.",
-    "AccessDenied": "Grant the permissions listed in docs/guides/snapshot-stores.md, including those for the KMS key.",
-    "RequestTimeTooSkewed": "Correct this host's clock.",
-    "InvalidObjectState": (
-        "The object is in an archive storage class. Restore it in S3 first, or use another copy. Check the storage "
-        "class of both the snapshot and its manifest."
-    ),
-    "InvalidStorageClass": "Correct the storage_class option.",
-    "PermanentRedirect": "Correct the region option.",
-    "AuthorizationHeaderMalformed": "Correct the region option.",
-    "IllegalLocationConstraintException": "Correct the region option.",
-}
-_CREDENTIAL_ERRORS = {
-    "InvalidAccessKeyId",
-    "SignatureDoesNotMatch",
-    "ExpiredToken",
-    "ExpiredTokenException",
-    "InvalidToken",
-    "TokenRefreshRequired",
-}
-_KMS_KEY_ERRORS = {"KMS.DisabledException", "KMS.NotFoundException", "KMS.KMSInvalidStateException"}
-_THROTTLING_ERRORS = {"SlowDown", "Throttling", "RequestLimitExceeded", "TooManyRequests", "KMS.ThrottlingException"}
 _PARSER_ERRORS = (ValueError, ArithmeticError, TypeError, LookupError, AttributeError)
 _MAX_MESSAGE_LENGTH = 500
 _MAX_TIMESTAMP_LENGTH = 64
@@ -81,6 +57,10 @@ class S3RefusedError(S3Error, RefusedError):
 
 class InvalidObjectError(StoreError, ManifestError):
     """The headers of one object cannot be parsed. Its writer chooses them, so the other objects are not affected."""
+
+
+class _InterruptedError(StoreError):
+    """The connection ended during a download. botocore retries a request only until its headers have arrived."""
 
 
 def format_label(options: Mapping[str, Any]) -> str:
@@ -149,6 +129,9 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
         loader = Loader([Loader.BUILTIN_DATA_PATH], include_default_search_paths=False)
         session.register_component("data_loader", loader)
         session.get_component("response_parser_factory").set_parser_defaults(timestamp_parser=timestamp)
+        if options.get("proxies"):
+            # The providers of credentials create their own clients, such as the one for STS.
+            session.set_default_client_config(Config(proxies=dict(options["proxies"])))
         client = session.create_client(
             "s3",
             region_name=options.get("region"),
@@ -237,7 +220,8 @@ class Bucket:
         self.prefix = f"{prefix}/" if prefix else ""
         timeout, retries = options.get("timeout"), options.get("retries")
         self.timeout: int = TIMEOUT if timeout is None else timeout
-        self._client = client or make_client(options, self.timeout, RETRIES if retries is None else retries)
+        self._retries: int = RETRIES if retries is None else retries
+        self._client = client or make_client(options, self.timeout, self._retries)
 
     def without_retries(self) -> Bucket:
         """Return the same bucket with a short timeout and without retries."""
@@ -266,12 +250,14 @@ class Bucket:
         except (ClientError, BotoCoreError) as error:
             raise self._explain(error, action, operation) from None
         except (ResponseParserError, *_PARSER_ERRORS) as error:
-            kind = InvalidObjectError if operation == "get_object" else StoreError
+            kind = InvalidObjectError if operation == "get_object" else InvalidResponseError
             raise kind(str(self.invalid_response(action, operation, quote_safely(self.options, error)))) from None
         except StoreError:
             raise
+        except RecursionError:
+            reason = "it repeats a redirect, or is nested too deeply"
+            raise self.invalid_response(action, operation, reason) from None
         except Exception as error:  # noqa: BLE001 - it becomes a StoreError
-            # botocore passes on other types too, such as RecursionError for a redirect loop.
             raise self.invalid_response(action, operation, type(error).__name__) from None
         return response
 
@@ -279,8 +265,28 @@ class Bucket:
         """Return the error for a successful response that cannot be used."""
         return InvalidResponseError(f"{self._describe(action, operation)} returned an invalid response: {reason}.")
 
-    def chunks(self, body: Any, action: str, size: int) -> Iterator[bytes]:
-        """Stream the body of a response. Raise StoreError if the body is incomplete."""
+    def chunks(self, body: Any, key: str, action: str, size: int) -> Iterator[bytes]:
+        """Stream the body of an object, and resume it after a lost connection. Raises StoreError."""
+        offset = 0
+        with ExitStack() as stack:
+            for retries_left in range(self._retries, -1, -1):
+                try:
+                    for chunk in self._read_body(body, action, size):
+                        offset += len(chunk)
+                        yield chunk
+                except _InterruptedError:
+                    if not retries_left:
+                        raise
+                    response = self.send(
+                        "get_object", action, Key=key, **({"Range": f"bytes={offset}-"} if offset else {})
+                    )
+                    body = stack.enter_context(closing(response["Body"]))
+                    if offset and not response.get("ContentRange", "").startswith(f"bytes {offset}-"):
+                        raise
+                else:
+                    return
+
+    def _read_body(self, body: Any, action: str, size: int) -> Iterator[bytes]:
         from botocore.exceptions import BotoCoreError  # noqa: PLC0415
 
         try:
@@ -289,7 +295,9 @@ class Bucket:
             # botocore wraps the exception of urllib3, which wraps the exception of the socket.
             if isinstance(cause := getattr(error.__context__, "__context__", None), SlowResponseError):
                 raise self.invalid_response(action, "get_object", str(cause)) from None
-            raise self._explain(error, action, "get_object") from None
+            failure = self._explain(error, action, "get_object")
+            is_interrupted = type(error).__name__ in ("ResponseStreamingError", "IncompleteReadError")
+            raise (_InterruptedError(str(failure)) if is_interrupted else failure) from None
         except Exception as error:  # noqa: BLE001 - it becomes a StoreError
             # botocore does not wrap every exception of urllib3, such as the one for an invalid TLS record.
             raise self.invalid_response(action, "get_object", type(error).__name__) from None
@@ -309,13 +317,15 @@ class Bucket:
                 return InvalidObjectError(
                     f"{start} returned headers that cannot be parsed ({cause}). Remove the object's metadata."
                 )
-            return StoreError(f"{start} got no response: {reason}. {_get_no_response_advice(error)}".rstrip())
+            return StoreError(f"{start} got no response: {reason}. {get_no_response_advice(error)}".rstrip())
         response, meta = error.response.get("Error", {}), error.response.get("ResponseMetadata", {})
         code, status = str(response.get("Code") or "?"), int(meta.get("HTTPStatusCode") or 0)
         code = "NoSuchBucket" if (operation, code) == ("head_bucket", "404") else _HEAD_CODES.get(code, code)
         tries = f" (tried {meta['RetryAttempts'] + 1} times)" if meta.get("RetryAttempts") else ""
         reason = quote_safely(self.options, response.get("Message") or "no reason given").rstrip(".")
-        advice = _get_advice(operation, code, status, reason)
+        if (request := getattr(error, "operation_name", "")).startswith(("AssumeRole", "GetRoleCredentials")):
+            return StoreError(f"{start} got no credentials. {request} failed with {status}: {reason}.")
+        advice = get_advice(operation, code, status, reason)
         kind = S3RefusedError if code in ("AccessDenied", "InvalidObjectState") else S3Error
         message = f"{start} failed with {status} {quote_safely(self.options, code)}: {reason}{tries}. {advice}"
         return kind(message.rstrip(), code, status, recognized=bool(advice))
@@ -334,55 +344,3 @@ def _find_header_error(error: Exception) -> str | None:
         if type(argument) in (HTTPException, LineTooLong):
             return str(argument)
     return None
-
-
-def _get_advice(operation: str, code: str, status: int, reason: str) -> str:
-    """Return the next step, or an empty string if the error is not recognized."""
-    words = reason.lower().replace(" ", "")
-    if code in _CREDENTIAL_ERRORS:
-        return "Check that the credentials are valid and have not expired, and that this host's clock is correct."
-    if code in _KMS_KEY_ERRORS:
-        return "Check that the KMS key is enabled, is in the bucket's region, and can be used with these credentials."
-    if "kmsisnotconfigured" in words:
-        return "Configure a KMS in the service, or set server_side_encryption to none and remove kms_key_id."
-    if "capexceeded" in words:
-        return "Raise the usage cap of the storage account, or use another store."
-    if status in (429, 502, 503, 504) or code in _THROTTLING_ERRORS:
-        return "The service is overloaded or unavailable: run this again later, or contact its operator."
-    if "missingobjectlockconfiguration" in words:
-        return "Enable object lock for the bucket, or remove object_lock_mode and object_lock_days."
-    if operation == "delete_object" and ("protectedbyobjectlock" in words or "wormprotected" in words):
-        return (
-            "Object lock protects the object: wait until the lock expires, and set retention.max_age_days higher than "
-            "object_lock_days."
-        )
-    return _ADVICE.get(code, "")
-
-
-def _get_tls_advice(reason: str) -> str:
-    """Return the next step, or an empty string if the error is not recognized."""
-    if "NO_CERTIFICATE_OR_CRL_FOUND" in reason or "Is a directory" in reason:
-        return "Set ca_cert to a PEM file that contains CA certificates."
-    explanation = explain_certificate_error(reason) or ""
-    # The AWS CLI uses these settings and may work on the same host, so explain why this client fails.
-    note = "AWS_CA_BUNDLE, REQUESTS_CA_BUNDLE and ca_bundle are ignored. " if "ca_cert" in explanation else ""
-    return note + explanation[:1].upper() + explanation[1:]
-
-
-def _get_no_response_advice(error: Exception) -> str:
-    """Return the next step, or an empty string if the error is not recognized."""
-    name = type(error).__name__
-    if name in ("NoCredentialsError", "PartialCredentialsError"):
-        return (
-            "Set the access_key and secret_key options, the profile option, or the AWS_ACCESS_KEY_ID environment "
-            "variable. Alternatively, assign a role to this host."
-        )
-    if name == "SSLError":
-        return _get_tls_advice(str(error))
-    if name == "ProxyConnectionError":
-        return "Correct or remove this destination's proxies option. Then run this again."
-    if name == "ParamValidationError":
-        return "Correct the options of this destination."
-    if name in ("EndpointConnectionError", "ConnectTimeoutError", "ReadTimeoutError", "ConnectionClosedError"):
-        return "Check endpoint_url, region, network and firewall, then run this again."
-    return ""

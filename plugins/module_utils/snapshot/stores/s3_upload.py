@@ -252,10 +252,13 @@ def is_stored(bucket: Bucket, key: str, action: str, written: UploadedObject) ->
     except S3Error as error:
         if error.status == 404:
             return False
-        if mode and _may_reject_checksum(error):
+        # A caching proxy that turns HEAD into GET invalidates the signature. A download still works.
+        if error.status == 403 or (mode and _may_reject_checksum(error)):
             return None
         raise
-    if head.get("ContentLength") != written.size:
+    if "ContentLength" not in head:
+        return None
+    if head["ContentLength"] != written.size:
         return False
     if written.algorithm == "md5":
         reported, expected = head.get("ETag", "").strip('"'), written.digest.hex()
