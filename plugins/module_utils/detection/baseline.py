@@ -26,6 +26,7 @@ from .rules import RULES
 from .scanners import accounts
 
 VERSION = 1
+MAX_UNREADABLE_BYTES = 2 * 2**20
 MAX_BASELINE_BYTES = 64 * 2**20
 """Maximum number of bytes to read from a baseline file. A baseline of 400 items takes 60 kB."""
 MAX_USER_CHANGES = 500
@@ -129,8 +130,15 @@ def _parse_item(fields: Sequence[Any]) -> Item:
 
 def build_items(old: Optional[Baseline], inventory: Inventory) -> dict[str, Item]:
     """Return the items for a new baseline: all current items, plus old items from locations that are now unreadable."""
-    unreadable_items = {path: item for path, item in (old.items if old else {}).items() if inventory.is_unscanned(path)}
-    return {**unreadable_items, **inventory.items}
+    kept, size = {}, 0
+    # A user can keep a directory unreadable and rename its files, so limit these items. Root's items come first.
+    for path, item in sorted((old.items if old else {}).items(), key=lambda pair: (pair[1].uid, len(pair[0]))):
+        if path not in inventory.items and inventory.is_unscanned(path):
+            size += len(ascii((path, item)))
+            if size > MAX_UNREADABLE_BYTES:
+                break
+            kept[path] = item
+    return {**kept, **inventory.items}
 
 
 def list_reportable_changes(old: Baseline, inventory: Inventory) -> list[Change]:

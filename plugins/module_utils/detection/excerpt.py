@@ -89,7 +89,7 @@ def _extract_keys(text: str) -> list[str]:
         if line.startswith("#"):
             continue
         if words and words[0].lower().startswith("authorizedkeys"):
-            selected_lines.append(line.strip())
+            selected_lines.append(_mask_line("", line.strip()))
         for position, word in enumerate(words[:-1]):
             if _KEY_TYPE.match(word):
                 try:

@@ -248,6 +248,9 @@ def _notify(
             scan_state.pending = []
         except DetectionError as error:
             problems.append(str(error))
+    if scan_state.pending:
+        # The log store gets only the events that are in the log.
+        store_state = "unready"
     if settings.delivery.destinations:
         try:
             report["delivery"] = delivery.deliver(events, store_state, scan_state.delivery, settings.delivery, save)

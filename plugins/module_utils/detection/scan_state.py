@@ -31,6 +31,7 @@ from ..host.directories import open_directory
 from ..host.files import FileError, Name, explain, is_refusal, new_file
 from ..host.paths import open_for_reading, split
 from ..host.untrusted import load_json
+from ..notify.events import RULES_OF_ANY_USER
 from .errors import DetectionError
 from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES
@@ -179,10 +180,11 @@ class ScanState:
             if entry.state != "ongoing":
                 events.append(_make_event(entry.state, entry, timestamp, host))
         self._normalize_open_findings(findings, timestamp)
-        of_users = sum("user_id" in event for event in self.pending)
+        of_users = sum(map(_may_be_from_user, self.pending))
         if (excess := max(len(self.pending) + len(events) - MAX_PENDING, of_users - MAX_PENDING_OF_USERS)) > 0:
             # A user can cause any number of events. They must not displace root's, or stop new ones for the webhooks.
-            dropped = set(map(id, sorted(self.pending, key=lambda event: "user_id" not in event)[:excess]))
+            ordered = sorted(self.pending, key=lambda event: ("user_id" not in event, not _may_be_from_user(event)))
+            dropped = set(map(id, ordered[:excess]))
             self.pending = [event for event in self.pending if id(event) not in dropped]
         self.pending += events
         return events
@@ -337,6 +339,10 @@ def _build_event_fields(entry: OpenFinding) -> dict[str, Any]:
         "first_seen": format_utc(entry.first_seen),
         "last_seen": format_utc(entry.last_seen),
     }
+
+
+def _may_be_from_user(event: dict[str, Any]) -> bool:
+    return "user_id" in event or event["rule"].startswith(RULES_OF_ANY_USER)
 
 
 def _make_event(state: str, entry: OpenFinding, timestamp: int, host: str) -> Event:

@@ -13,3 +13,6 @@ SEVERITIES = ("info", "low", "medium", "high", "critical")
 
 Event = Mapping[str, Any]
 """One line of alerts.log: id, time, state, host, fingerprint, rule, severity, subject, summary, evidence and more."""
+
+RULES_OF_ANY_USER = ("process.", "listener.", "scan.")
+"""Prefixes of the rules whose events a user may be able to cause in the name of root."""

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ..host.untrusted import load_json
-from .events import SEVERITIES, Event
+from .events import RULES_OF_ANY_USER, SEVERITIES, Event
 
 MAX_EVENT_BYTES = 16 * 1024
 """Maximum size of a JSON-encoded event in bytes. Larger events are sent without their evidence (see alerts.log)."""
@@ -274,8 +274,7 @@ def _take_turns(entries: list[Entry], get_owner: Callable[[Event], int]) -> list
     counts: Counter[tuple[bool, int]] = Counter()
     turns = {}
     for entry in entries:
-        # A user may be able to cause events of these rules in the name of root, so they are a separate source.
-        source = entry["event"]["rule"].startswith(("process.", "listener.", "scan.")), get_owner(entry["event"])
+        source = entry["event"]["rule"].startswith(RULES_OF_ANY_USER), get_owner(entry["event"])
         turns[entry["seq"]] = counts[source] // EVENTS_PER_TURN
         counts[source] += 1
     return sorted(entries, key=lambda entry: turns[entry["seq"]])

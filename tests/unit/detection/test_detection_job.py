@@ -13,6 +13,7 @@ import os
 import signal
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, detect
@@ -180,6 +181,19 @@ def test_unwritable_log_is_a_problem_and_loses_nothing(host: Host) -> None:
     directory.chmod(0o700)
     assert host.run()["problem"] is None
     assert ("new", "schedule.cron") in host.read_logged_events()
+
+
+def test_log_store_counts_as_unready_while_the_log_is_unwritable(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    host = Host(tmp_path, delivery={"destinations": [{"name": "chat", "type": "slack", "url": "https://chat/x"}]})
+    monkeypatch.setattr(delivery, "deliver", deliver := Mock(return_value={"sent": 0, "waiting": 0}))
+    monkeypatch.setattr(job, "_write_metrics", Mock())
+    host.run()
+    (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
+    host.log.chmod(0o777)
+    host.run()
+    assert [call.args[1] for call in deliver.call_args_list] == ["unconfigured", "unready"]
 
 
 def test_unwritable_state_does_not_prevent_sending(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -259,10 +259,20 @@ class TestFlood:
 
     def test_events_of_users_have_a_lower_limit(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(module, "MAX_PENDING_OF_USERS", 1)
-        host, findings = Host(), [make_finding("root"), *(make_finding(name)._replace(user=1000) for name in "abc")]
+        host, findings = (
+            Host(),
+            [make_finding("root", "schedule.cron"), *(make_finding(name)._replace(user=1000) for name in "abc")],
+        )
         host.scan(*findings)
         host.scan(*findings)
         assert sorted("user_id" in event for event in host.scan_state.pending) == [False, True]
+
+    def test_blind_spots_count_as_events_of_users(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr(module, "MAX_PENDING_OF_USERS", 0)
+        host = Host()
+        for _scan in range(2):
+            host.scan(make_finding("root", "schedule.cron"), blind_spots=("x",))
+        assert [event["subject"] for event in host.scan_state.pending] == ["root"]
 
 
 class TestOpenFindings:

@@ -11,9 +11,17 @@ import signal
 import time
 import tracemalloc
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import child, procfs, slots
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import (
+    baseline,
+    child,
+    excerpt,
+    inventory,
+    procfs,
+    slots,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import (
     Finding,
     Scan,
@@ -21,7 +29,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fin
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import listeners, processes
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
+    listeners,
+    processes,
+    schedules,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sockets import parse_tcp
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.spool import Spool
 from unit.detection.proc_tree import Tree
@@ -197,3 +209,24 @@ def test_child_that_survives_sigkill_is_abandoned(monkeypatch: pytest.MonkeyPatc
     assert os.waitpid(pid, os.WNOHANG) == (0, 0)
     os.kill(pid, signal.SIGKILL)
     os.waitpid(pid, 0)
+
+
+def test_full_cron_spool_does_not_hide_the_jobs_of_root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "var/spool/cron/crontabs").mkdir(parents=True)
+    (tmp_path / "var/spool/cron/crontabs/root").touch()
+    monkeypatch.setattr(inventory, "MAX_ENTRIES", 0)
+    assert "/var/spool/cron/crontabs/root" in schedules.scan(inventory.Reader(str(tmp_path))).items
+
+
+def test_items_from_unreadable_directories_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
+    item = inventory.Item("schedule.cron", "file", "", 1000, 0, 0o644, "")
+    old = {**{f"/home/{number}": item for number in range(100)}, "/root/job": item._replace(uid=0)}
+    monkeypatch.setattr(baseline, "MAX_UNREADABLE_BYTES", 500, raising=False)
+    kept = baseline.build_items(baseline.Baseline(old, "", ""), Mock(items={}))
+    assert "/root/job" in kept
+    assert len(kept) < 10
+
+
+def test_key_command_of_sshd_is_masked() -> None:
+    line = "AuthorizedKeysCommand /usr/bin/curl -u service:sesame https://keys/%u"
+    assert "sesame" not in excerpt.extract_lines("persistence.authorized_keys", line)[0]

@@ -35,6 +35,9 @@ def scan(reader: Reader) -> Inventory:
         reader.add_file(inventory, path, "schedule.cron")
     for path in CRON_DIRECTORIES:
         reader.add_directory(inventory, path, "schedule.cron")
+        if path.startswith("/var/spool/"):
+            # Users can fill this directory beyond the limit of a listing, by killing crontab while it writes.
+            reader.add_file(inventory, f"{path}/root", "schedule.cron")
     for path in AT_FILES:
         reader.add_file(inventory, path, "schedule.at")
     for path in AT_DIRECTORIES:
