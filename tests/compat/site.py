@@ -60,6 +60,7 @@ def create_site(directory: Path, product: str, nodes: int, **programs: Program) 
             "vault_product": product,
             "vault_server_install_method": "binary",
             "vault_server_binary": "/srv/server",
+            "vault_server_checksum": "{{ lab_checksums[vault_server_binary] }}",
             "vault_server_binary_on_host": True,
             "vault_server_tls_cert": "{{ lab_cert_file }}",
             "vault_server_tls_key": "{{ lab_key_file }}",

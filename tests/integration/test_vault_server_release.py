@@ -137,8 +137,7 @@ def test_directory_writable_by_others_is_refused(tmp_path: Path, kind: str, requ
 
 
 @as_root
-def test_program_of_another_user_needs_a_checksum(tmp_path: Path, root_only: Path, binary: Path) -> None:
-    os.chown(binary, 12345, 12345)
-    refused = install(tmp_path, root_only, binary, vault_server_binary_on_host=True, vault_server_checksum="")
-    assert "root would run it" in refused.flat_output
+def test_program_needs_a_checksum(tmp_path: Path, root_only: Path, binary: Path) -> None:
+    refused = install(tmp_path, root_only, binary, vault_server_checksum="")
+    assert "Correct vault_server_binary or vault_server_checksum" in refused.flat_output
     assert list(root_only.iterdir()) == []

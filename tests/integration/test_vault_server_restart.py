@@ -119,7 +119,7 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     # The units report that they are active, but no node responds.
     cluster.destroy()
     restarts.clear()
-    assert "it is running, but no node responds" in run(play("vault"), limit="vault-1")
+    assert "neither this node nor any unsealed node responds" in run(play("vault"), limit="vault-1")
     assert restarts == []
 
     # Simulate a new cluster in which the other nodes are not installed yet.

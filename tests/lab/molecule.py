@@ -80,7 +80,11 @@ def _vault_mounts(directory: Path) -> Mapping[Path, str]:
 
 def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
     """Return an inventory with the hosts in the group `vault`. Start S3 and KMS."""
+    sums = hosts.run(
+        hosts.hosts[0].name, "find", "/srv", "-maxdepth", "1", "-type", "f", "-exec", "sha256sum", "{}", "+"
+    )
     backends = {
+        "lab_checksums": {path: f"sha256:{digest}" for digest, path in map(str.split, sums.splitlines())},
         "lab_directory": str(directory),
         "lab_ca_file": str(lab.authority.ca_file),
         "lab_aws": lab.moto.environment,

@@ -119,3 +119,11 @@ def test_metrics_that_end_early_are_not_used() -> None:
     response = b"HTTP/1.1 200 X\r\nContent-Length: 99\r\n\r\n" + f'name="{PRIMARY}" name="{SECONDARY}"'.encode()
     with serve(lambda peer: peer.sendall(response)) as url:
         assert not metrics_ready(url)
+
+
+def test_readiness_probe_follows_no_redirect() -> None:
+    with answer(200, f'name="{PRIMARY}" name="{SECONDARY}"'.encode()) as target:
+        response = f"HTTP/1.1 302 X\r\nLocation: {target}\r\nContent-Length: 0\r\n\r\n".encode()
+        with serve(lambda peer: peer.sendall(response)) as url:
+            assert not metrics_ready(url)
+        assert metrics_ready(target)

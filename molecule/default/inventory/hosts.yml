@@ -15,6 +15,7 @@ vault:
   vars:
     vault_server_install_method: binary
     vault_server_binary: "{{ lab_vault_program }}"
+    vault_server_checksum: "{{ lab_checksums[lab_vault_program] }}"
     vault_server_binary_on_host: true
     vault_server_cluster_name: prod
     vault_server_ca_cert: "{{ lab_ca_file }}"

@@ -56,7 +56,12 @@ def resolve(path: str) -> str:
     Raises:
         FileError: the path contains a link that another user controls, or a directory cannot be opened.
     """
-    resolved, links = "/", 0
+    return _trace(path)[-1]
+
+
+def _trace(path: str) -> list[str]:
+    """Return the location of each link that the path contains, and finally the path without links."""
+    resolved, links = "/", []
     remaining = (path if os.path.isabs(path) else os.path.join(os.getcwd(), path)).split("/")
     with _report_errors("use", path):
         while remaining:
@@ -65,12 +70,12 @@ def resolve(path: str) -> str:
             if target is None:
                 resolved = os.path.normpath(os.path.join(resolved, name))
                 continue
-            links += 1
-            if links > MAX_LINKS:
+            links.append(os.path.join(resolved, name))
+            if len(links) > MAX_LINKS:
                 raise OSError(errno.ELOOP, os.strerror(errno.ELOOP))
             remaining = [*target.split("/"), *remaining]
             resolved = "/" if os.path.isabs(target) else resolved
-    return resolved
+    return [*links, resolved]
 
 
 def is_exposed(path: str, trusted: str = "/") -> bool:
@@ -78,16 +83,19 @@ def is_exposed(path: str, trusted: str = "/") -> bool:
 
     The directory `trusted`, an absolute path without links, and its parents are not checked.
     """
-    resolved = resolve(path)
     with _report_errors("use", path):
-        while resolved != "/":
-            resolved, name = os.path.split(resolved)
-            if resolved == trusted != "/":
-                break
-            with suppress(FileNotFoundError), open_path(resolved, search_only=True) as directory:
-                status = _stat_entry(directory, name)
-                if directory.is_shared() and not (status and directory.protects(status)):
-                    return True
+        return any(_is_replaceable(location, trusted) for location in _trace(path))
+
+
+def _is_replaceable(location: str, trusted: str) -> bool:
+    while location != "/":
+        location, name = os.path.split(location)
+        if location == trusted != "/":
+            break
+        with suppress(FileNotFoundError), open_path(location, search_only=True) as directory:
+            status = _stat_entry(directory, name)
+            if directory.is_shared() and not (status and directory.protects(status)):
+                return True
     return False
 
 

@@ -98,8 +98,10 @@ def metrics_ready(url: str) -> bool:
     """Return whether Fluent Bit's metrics list both outputs."""
 
     def read() -> str:
-        # Ignore proxy variables: the address is local.
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=2) as response:
+        # Use no proxy and follow no redirect: the address is local, and another user may listen on it.
+        opener = urllib.request.OpenerDirector()
+        opener.add_handler(urllib.request.HTTPHandler())
+        with opener.open(url, timeout=2) as response:
             return read_response(response, MAX_BYTES).decode(errors="replace")
 
     try:

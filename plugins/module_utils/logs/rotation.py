@@ -21,7 +21,7 @@ from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
-from itertools import combinations
+from itertools import combinations, product
 from typing import Any, NamedTuple, Optional
 
 from ..host import service_paths
@@ -141,6 +141,10 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
         ]
         for number, found in paths_of_files.items():
             names = {path.spell(name) for path in found for name in rotated if _overlap_globs(name, path.real)}
+            # The owner of a link chooses its target, so these names apply only below that link.
+            for path, rule in product(_follow_user_links(found), config.rules):
+                own = _list_rotated(rule, [path], warnings)
+                names.update(path.spell(name) for name in own if _overlap_globs(name, path.real))
             specs[number]["rotated"] = sorted(filter(_SAFE.fullmatch, names))[:MAX_EXCLUSIONS]
             if len(specs[number]["rotated"]) < len(names):
                 warnings.append(
@@ -267,14 +271,17 @@ def _resolve_paths(spec: Mapping[str, Any], root: Optional[str]) -> list[_Path]:
     for pattern in _split(spec.get("path") or (inputs.CONTAINERS if spec["type"] == "containers" else "")):
         directory, rest = _split_directory(pattern)
         real = pattern if root is None else _resolve(root.rstrip("/") + pattern)
-        candidates = [real]
-        # The link of an application is safe here, because each exclusion begins with the input's own directory.
-        if root is not None and "\0" not in real:
-            target = os.path.realpath(real.removesuffix(rest) or "/").rstrip("/")
-            candidates += [] if _MAGIC.search(target) else [target + rest]
-        excluded = _split(spec.get("exclude"))
-        paths += [_Path(directory, one.removesuffix(rest), one, excluded) for one in dict.fromkeys(candidates)]
+        paths.append(_Path(directory, real.removesuffix(rest), real, _split(spec.get("exclude"))))
     return paths
+
+
+def _follow_user_links(paths: Sequence[_Path]) -> Iterator[_Path]:
+    """Yield the paths that contain the link of an application, with that link resolved."""
+    for path in paths:
+        with suppress(ValueError, RecursionError):
+            target = os.path.realpath(path.real_directory or "/").rstrip("/")
+            if target != path.real_directory and not _MAGIC.search(target):
+                yield path._replace(real_directory=target, real=target + path.real.removeprefix(path.real_directory))
 
 
 def _list_files(pattern: str) -> list[str]:

@@ -81,8 +81,12 @@ def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product
 def check_seal(nodes: Nodes, snapshot_seal: Optional[str]) -> Check:
     """Check that the nodes have the type of seal that encrypted the snapshot."""
     name = "the nodes have the snapshot's seal type"
+    if unread := ", ".join(str(node["url"]) for node in nodes if not node["seal"]):
+        return Check(
+            name, [f"Cannot read sys/seal-status at {unread}: check the node's log, and each proxy before it."]
+        )
     # Vault up to 1.14 and OpenBao up to 2.3 report that they use auto-unseal, but do not report the seal type.
-    node_seals = {str((node["seal"] or {}).get("type") or UNKNOWN_SEAL) for node in nodes}
+    node_seals = {str(node["seal"].get("type") or UNKNOWN_SEAL) for node in nodes}
     known_seals = node_seals - {UNKNOWN_SEAL}
     if len(known_seals) > 1 or (UNKNOWN_SEAL in node_seals and "shamir" in node_seals):
         types = ", ".join(sorted(node_seals))

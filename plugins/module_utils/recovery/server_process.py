@@ -102,6 +102,9 @@ def _enter_sandbox(server: ServerProcess) -> None:
     proc = Path()
     if _read_status(proc)["Uid"][0] != str(server.uid):
         raise OSError(errno.ESRCH, os.strerror(errno.ESRCH))
+    # The libraries of a container would run with the capabilities that this host's root has, and the container lacks.
+    if server.uid == 0 and not (proc / "root").samefile("/"):
+        raise OSError("the server runs as root in a container")
     libc = ctypes.CDLL(None, use_errno=True)
     # Name resolution loads libraries from the server's mounts. Their code must not gain root through a setuid program.
     if libc.prctl(_PR_SET_NO_NEW_PRIVS, *map(ctypes.c_ulong, (1, 0, 0, 0))):

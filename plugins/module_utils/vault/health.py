@@ -111,7 +111,10 @@ def read_health(client: VaultClient) -> NodeHealth:
                     "address points to a Vault server, not to a proxy or load balancer."
                 ),
             )
-        seal = client.get_optional("sys/seal-status") or {}
+        seal = _read_seal_status(client)
+        if health.get("initialized") is None and seal.get("initialized") is None:
+            problem = f"sys/health at {url} returned HTTP {status} without the state of a node. Check each proxy."
+            return NodeHealth(url=url, reachable=False, http_status=status, problem=problem)
         leader = client.get_optional("sys/leader") or {}
         address = leader.get("leader_address") or None
         if leader.get("ha_enabled") and not leader.get("is_self") and status in SERVING:
@@ -146,6 +149,17 @@ def read_health(client: VaultClient) -> NodeHealth:
         seal=_parse_seal_status(seal),
         autopilot=read_autopilot(client) if client.token and status in SERVING else None,
     )
+
+
+def _read_seal_status(client: VaultClient) -> dict[str, Any]:
+    try:
+        return client.request("GET", "sys/seal-status")
+    except VaultError as error:
+        # A proxy's failure must not look like a node without key shares.
+        is_proxy = isinstance(error, VaultApiError) and error.status >= 500 and not error.errors
+        if is_proxy or isinstance(error, VaultUnreachableError):
+            raise
+        return {}
 
 
 def _parse_seal_status(response: dict[str, Any]) -> Optional[dict[str, Any]]:

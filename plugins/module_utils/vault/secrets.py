@@ -75,7 +75,7 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
         return SecretCheck(
             path, False, problem=f"The response for {path} at {client.connection.url} is invalid: {error}."
         )
-    except VaultPermissionError as error:
+    except (VaultPermissionError, VaultProxyError) as error:
         return SecretCheck(path, False, problem=str(error))
     except VaultApiError as error:
         if error.status == 307:

@@ -151,6 +151,8 @@ class ServerFiles:
                     "the file. Nothing was changed. Provide only the certificates."
                 )
         files = list(self._files())
+        for directory in self._desired.directories:
+            self._check_exposure(directory, {file.path for file in files})
         before = {file.path: read(file.path, MAX_FILE_BYTES) for file in files}
         if protect_data:
             self._check_changes(before)
@@ -191,6 +193,20 @@ class ServerFiles:
         yield _File(desired.environment.path, Content(desired.environment.content.encode(), 0o600, uid, gid), True)
         yield _File(desired.config.path, Content(desired.config.content.encode(), 0o640, uid, desired.user.gid), False)
         yield _File(desired.unit.path, Content(desired.unit.content.encode(), 0o644, uid, gid), False)
+
+    def _check_exposure(self, directory: Directory, managed: set[str]) -> None:
+        """Raise VaultConfigError if opening a private directory would let every user read its other files."""
+        status = _lstat(directory.path)
+        if not status or not stat.S_ISDIR(status.st_mode) or not directory.mode & ~status.st_mode & stat.S_IXOTH:
+            return
+        managed = managed | {one.path for one in self._desired.directories}
+        for name in sorted(os.listdir(directory.path)):
+            entry = _lstat(path := os.path.join(directory.path, name))
+            if entry and path not in managed and not stat.S_ISLNK(entry.st_mode) and entry.st_mode & 0o005:
+                raise VaultConfigError(
+                    f"Cannot set the mode of {directory.path} to {directory.mode:04o}: every user could then read "
+                    f"{name!r:.100} in it. Nothing was changed. Run chmod o-rwx on the entries of this directory."
+                )
 
     def _differs(self, directory: Directory) -> bool:
         status = _lstat(directory.path)

@@ -6,6 +6,8 @@
     definition: "{{ __fluent_bit_rendered.config_map | from_yaml }}"
     # Like kubectl apply, remove the keys that an earlier run added.
     apply: true
+  # The previous object may contain secrets.
+  diff: false
   delegate_to: localhost
   become: false
   run_once: true
@@ -18,6 +20,8 @@
     name: fluent-bit-config
     namespace: logging
     state: absent
+  # The previous object may contain secrets.
+  diff: false
   delegate_to: localhost
   become: false
   run_once: true

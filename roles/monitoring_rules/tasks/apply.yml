@@ -6,3 +6,5 @@
     # Like kubectl apply, remove the labels that an earlier run added.
     apply: true
     state: "{{ monitoring_rules_state }}"
+  # The previous object may contain secrets.
+  diff: false

@@ -40,7 +40,7 @@ argument_specs:
         type: bool
         default: false
       vault_server_checksum:
-        description: Checksum of the archive or binary, prefixed with C(sha256:). Required for an archive.
+        description: Checksum of the archive or binary, prefixed with C(sha256:). Required for both.
         type: str
         default: ""
       vault_server_releases_directory:

@@ -22,24 +22,13 @@
     __vault_server_stat: "{{ __vault_server_stat_remote if vault_server_binary_on_host | bool else __vault_server_stat_local }}"
     __vault_server_sum: "{{ __vault_server_stat.stat.checksum | default('') }}"
   block:
-    - name: Fail if another user may have written the program
-      ansible.builtin.fail:
-        msg: >-
-          Cannot install {{ vault_server_binary }}: a user other than root can write to the file, and root would run it. Nothing was changed.
-          Set vault_server_checksum.
-      when:
-        - vault_server_binary_on_host | bool and vault_server_checksum | length == 0 and __vault_server_sum | length > 0
-        - __vault_server_stat.stat.uid != 0 or __vault_server_stat.stat.woth or (__vault_server_stat.stat.wgrp and __vault_server_stat.stat.gid != 0)
-
     - name: Fail if the program is missing or has the wrong checksum
       ansible.builtin.fail:
         msg: >-
           Cannot install {{ vault_server_binary }}: the file {{ 'does not exist' if __vault_server_sum | length == 0
           else 'has the checksum ' ~ __vault_server_sum ~ ', but vault_server_checksum is ' ~ vault_server_checksum }}. Nothing was changed.
           Correct vault_server_binary or vault_server_checksum.
-      when: >-
-        __vault_server_sum | length == 0
-        or (vault_server_checksum | length > 0 and vault_server_checksum | split(':') | last != __vault_server_sum)
+      when: __vault_server_sum | length == 0 or vault_server_checksum | split(':') | last != __vault_server_sum
 
     - name: Check whether the release from the binary is already installed
       ansible.builtin.include_tasks: release_check.yml

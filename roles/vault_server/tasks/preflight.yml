@@ -9,7 +9,7 @@
       - vault_api_addr is match('https://[^/]+:[0-9]+$')
       - inventory_hostname in __vault_server_hosts
       - vault_server_install_method != 'archive' or (vault_server_archive | length > 0 and vault_server_checksum is match('sha256:'))
-      - vault_server_install_method != 'binary' or vault_server_binary | length > 0
+      - vault_server_install_method != 'binary' or (vault_server_binary | length > 0 and vault_server_checksum | length > 0)
       - (vault_server_tls_cert | length > 0) == (vault_server_tls_key | length > 0)
       # The error about a missing file would show the key.
       - "'PRIVATE KEY-----' not in vault_server_tls_cert ~ vault_server_tls_key ~ vault_server_ca_cert"
@@ -19,7 +19,7 @@
     fail_msg: >-
       Cannot deploy Vault: a required option is missing or invalid. Nothing was changed. Each host has to be in the
       group {{ vault_server_group }} and needs vault_api_addr (https://HOST:PORT). The installation method 'archive' needs
-      vault_server_archive and vault_server_checksum (sha256:…). The method 'binary' needs vault_server_binary. Set both
+      vault_server_archive and vault_server_checksum (sha256:…). The method 'binary' needs vault_server_binary and that checksum. Set both
       vault_server_tls_cert and vault_server_tls_key to paths, or set neither. vault_server_ca_cert is a path too.
       The URL of an archive must start with https:// or http://.
 

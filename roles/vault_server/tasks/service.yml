@@ -48,14 +48,14 @@
     - not ansible_check_mode
 
 # The role would take the cluster as down, and would restart every node without waiting for it or unsealing it.
-- name: Fail if Vault is running and needs a restart, but no node responds
+- name: Fail if Vault is running and needs a restart, but its state is unknown
   ansible.builtin.fail:
     msg: >-
-      Cannot restart Vault safely: it is running, but no node responds to the controller. The new files were written, and no node was restarted.
-      Check the network, and run this again. If the cluster is down or has new addresses, stop Vault on every node first.
+      Cannot restart Vault safely: it is running, but neither this node nor any unsealed node responds to the controller. The new files were written,
+      and this node was not restarted. Check the network, and run this again. If the node is down or has a new address, stop Vault on it first.
   when:
     - __vault_server_was_running and __vault_server_written.newer_than_start and not ansible_check_mode
-    - __vault_server_cluster.nodes | selectattr('reachable') | length == 0
+    - not __vault_server_serves and not __vault_server_self.reachable
 
 # The role compares the time when Vault's files last changed with the time when Vault started. If a run is killed before
 # the restart, the next run therefore still restarts the node.

@@ -247,3 +247,9 @@ def test_parent_of_a_work_directory_needs_no_read_permission(attacker: Attacker)
     finally:
         os.seteuid(0)
     assert (attacker.home / "recovery").stat().st_uid == uid
+
+
+def test_link_below_another_user_is_exposed(attacker: Attacker) -> None:
+    (project := attacker.home / "project").mkdir(0o755)
+    (project / "drills").symlink_to("/etc")
+    assert service_paths.is_exposed(str(project / "drills"))

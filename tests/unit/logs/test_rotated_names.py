@@ -196,3 +196,18 @@ def test_many_rotated_files_do_not_block_the_start(tmp_path: Path, monkeypatch: 
     # Together, the two hooks end before systemd's limit of 90 seconds.
     unit = (Path(__file__).parents[3] / "roles/fluent_bit/templates/fluent-bit.service").read_text()
     assert re.findall(r"(?m)^ExecStartP\w+=-.* exec timeout (\d+) ", unit) == ["20", "30"]
+
+
+def test_the_link_of_an_application_does_not_affect_other_inputs(tmp_path: Path) -> None:
+    create(tmp_path, "/db/audit.log {\nolddir /archive\n}", "db/audit.log", "srv/other")
+    (tmp_path / "srv").chmod(0o777)
+    (tmp_path / "srv/current").symlink_to("../db")
+    assert plan(tmp_path, "/archive/*.1", "/srv/current/*.log")[0] == []
+
+
+def test_a_long_chain_of_links_is_ignored(tmp_path: Path) -> None:
+    create(tmp_path, "", "srv/other")
+    (tmp_path / "srv").chmod(0o777)
+    for number in range(1500):
+        (tmp_path / f"srv/{number}").symlink_to(str(number + 1))
+    assert plan(tmp_path, "/srv/0/*.log")[0] == []

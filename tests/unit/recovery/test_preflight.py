@@ -444,3 +444,7 @@ def test_summary_has_the_age_the_rejected_snapshots_and_the_required_throughput(
 
 def test_a_node_that_is_not_initialized_cannot_be_the_leader() -> None:
     assert decide([fresh_node(URL, http_status=200), serving_node(OTHER)]).leader == OTHER
+
+
+def test_node_without_a_seal_status_stops_the_recovery() -> None:
+    assert "Cannot read sys/seal-status" in " ".join(decide([fresh_node(seal=None)]).problems)

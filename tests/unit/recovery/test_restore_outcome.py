@@ -43,6 +43,7 @@ def test_manifest_cannot_claim_that_the_upload_began(vault: FakeVault, capsys: C
         (400, "HTTP 502", True),
         (403, "HTTP 502", True),
         (500, "no space left", True),
+        (500, "", False),
         (502, "No snapshot was sent", False),
         (500, "node not active. No snapshot was sent", False),
     ],
@@ -51,7 +52,7 @@ def test_only_a_refusal_proves_that_an_upload_changed_nothing(
     vault: FakeVault, capsys: Capture, tmp_path: Path, status: int, text: str, expected: bool
 ) -> None:
     node(vault, URL, 200)
-    vault.on("POST", "sys/storage/raft/snapshot", errors(text), status)
+    vault.on("POST", "sys/storage/raft/snapshot", errors(text) if text else b"<html>", status)
     (path := tmp_path / "x.snap").write_bytes(CHOSEN)
     result = for_vault(capsys, "vault_raft_restore", path=str(path), token="hvs.t").fails()
     assert text in result["msg"]

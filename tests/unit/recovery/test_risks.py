@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 from pathlib import Path
+from subprocess import PIPE, Popen
 from typing import Any
 
 import pytest
@@ -179,6 +181,16 @@ def test_forged_result_of_a_check_is_rejected(monkeypatch: pytest.MonkeyPatch, f
     result.update(forged)
     with pytest.raises(RecoveryError, match="invalid result"):
         node_checks.check_node(SERVER, "", {"audit_devices": [{}], "plugins": []})
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="changes the root directory")
+def test_check_does_not_enter_a_container_of_root(tmp_path: Path) -> None:
+    script = "import os, sys; os.chroot(sys.argv[1]); print(flush=True); sys.stdin.read()"
+    with Popen([sys.executable, "-c", script, tmp_path], stdin=PIPE, stdout=PIPE) as server:
+        assert server.stdout
+        server.stdout.readline()
+        with pytest.raises(RecoveryError, match="runs as root in a container"):
+            server_process.run_as_server(SERVER._replace(pid=server.pid), os.getuid)
 
 
 def test_check_that_hangs_times_out(monkeypatch: pytest.MonkeyPatch) -> None:

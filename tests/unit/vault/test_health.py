@@ -217,3 +217,15 @@ def test_seal_type_of_an_auto_unseal_is_unknown_in_old_versions(vault: FakeVault
     seal = read_health(vault.client()).seal
     assert seal is not None
     assert (seal["type"], seal["recovery_seal"]) == (None, True)
+
+
+@pytest.mark.parametrize(
+    ("paths", "status"), [(("health", "seal-status"), 503), (("health", "seal-status"), 429), (("seal-status",), 502)]
+)
+def test_error_page_of_a_proxy_is_not_the_state_of_a_node(
+    vault: FakeVault, paths: tuple[str, ...], status: int
+) -> None:
+    node(vault, URL)
+    for path in paths:
+        vault.clear("GET", f"sys/{path}", URL).on("GET", f"sys/{path}", b"no healthy upstream", status, at=URL)
+    assert not read_health(vault.client()).reachable

@@ -172,3 +172,8 @@ def test_raises_if_the_server_is_unavailable(
         vault.on("GET", "kv/app", **answer)
     with pytest.raises(kind):
         check(vault, "kv/app")
+
+
+def test_refusal_of_a_proxy_affects_only_its_secret(vault: FakeVault) -> None:
+    vault.on("GET", "sys/internal/ui/mounts/kv/a", b"<html>", 403).on("GET", "kv/a", b"<html>", 403)
+    assert "not from Vault" in str(check_secret(vault.client(token="hvs.t"), "kv/a").problem)

@@ -311,3 +311,13 @@ def test_error_hides_the_values_of_the_environment(host: Host) -> None:
     files._desired = files._desired._replace(environment=TextFile(host.path("env"), 'A="u:a \\"s3cret@proxy"\n'))
     with pytest.raises(VaultConfigError, match=r'parse "\(hidden\)": invalid'):
         files.apply()
+
+
+def test_private_directory_with_other_files_is_not_opened(host: Host) -> None:
+    (host.root / "etc").mkdir(0o750)
+    (other := host.root / "etc/gcp.json").touch()
+    other.chmod(0o644)
+    with pytest.raises(VaultConfigError, match=r"every user could then read 'gcp\.json'"):
+        host.apply()
+    other.chmod(0o640)
+    host.apply()
