@@ -24,7 +24,7 @@ from ..host.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
 from ..host.files import FileError
 from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
-from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store, may_affect_one_item
+from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
 from .download import SNAPSHOT_API, file_name
 from .errors import ManifestError, RefusedError, SnapshotCorruptError, StoreError
 from .generations import MAX_REPORTED, describe_previous, read_generations
@@ -131,7 +131,7 @@ class Upload:
             self.has_lost_manifests &= self.last_good is None
         except FileError as error:
             # If only the manifests fail, the upload shows whether the store works.
-            if not (self.entries and may_affect_one_item(error)):
+            if not (self.entries and hasattr(error, "status")):
                 self.problem = str(error)
                 return
             self.has_lost_manifests = True

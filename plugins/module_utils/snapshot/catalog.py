@@ -133,8 +133,9 @@ def _get_recorded_time(manifest: Mapping[str, Any]) -> datetime | None:
 
 
 def correct_date(entry: StoredSnapshot, manifest: Mapping[str, Any] | None) -> StoredSnapshot:
-    """Return the entry. If its name has no timestamp, prefer the manifest's time, because copying changes the mtime."""
-    recorded = None if time_in_name(entry.name) else _get_recorded_time(manifest or {})
+    """Return the entry. Prefer the manifest's time if the snapshot is flagged, or its name has no timestamp."""
+    trusts_name = time_in_name(entry.name) and not (manifest or {}).get("flagged")
+    recorded = None if trusts_name else _get_recorded_time(manifest or {})
     return replace(entry, taken_at=min(recorded, entry.taken_at)) if recorded else entry
 
 
@@ -198,9 +199,8 @@ def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
         return store.list_snapshots()
     except StoreError as refusal:
         # One key that the service cannot list must not block a request by name.
-        if name is None or not (
-            isinstance(refusal, (RefusedError, InvalidResponseError)) or may_affect_one_item(refusal)
-        ):
+        has_responded = isinstance(refusal, (RefusedError, InvalidResponseError)) or hasattr(refusal, "status")
+        if name is None or not has_responded:
             raise
         try:
             return [store.look_up(name)]

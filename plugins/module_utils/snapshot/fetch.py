@@ -27,7 +27,7 @@ from .catalog import (
 )
 from .errors import RefusedError, SnapshotError, StoreError
 from .generations import describe_later_rekey
-from .ignored import describe_ignored, list_ignored
+from .ignored import describe_ignored, list_ignored, list_unverified
 from .manifest import check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
 from .names import SUFFIX, taken_at
 from .not_found import describe_not_found
@@ -80,7 +80,7 @@ class FetchResult:
             "path": str(self.path),
             "name": self.copy.entry.name,
             "store": self.copy.store.label,
-            "taken_at": self.copy.entry.taken_at.isoformat(timespec="seconds"),
+            "taken_at": correct_date(self.copy.entry, self.manifest).taken_at.isoformat(timespec="seconds"),
             "verified": self.info is not None,
             "manifest": self.manifest,
             "passport": (facts or self.manifest or {}).get("passport"),
@@ -136,6 +136,7 @@ def fetch(
     if fetched is None:
         raise SnapshotError(describe_not_found(name, copies, rejected + list_ignored(searched), unreachable))
     _report_ignored(fetched, searched)
+    fetched.rejected += list_unverified(copies, fetched.copy.entry.taken_at, now) if name == LATEST else []
     fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, copies)
     return fetched
 

@@ -210,13 +210,13 @@ class _Run:
                 upload.maintain(upload.report_generations)
 
     def _remember(self) -> None:
-        """Add the verified copies of a healthy snapshot to this host's state, and forget the deleted snapshots."""
+        """Add the verified copies of a healthy snapshot to this host's state."""
         verified = [upload for upload in self.uploads if upload.verified]
         if self.healthy_manifest is None or not verified:
             return
         self.state.last_good = self.healthy_manifest
         for upload in verified:
-            self.state.remember(upload.label, self.healthy_manifest, {entry.name for entry in upload.entries})
+            self.state.remember(upload.label, self.healthy_manifest)
         # A store can stall the pruning until the process is killed. If this fails, `record` reports it.
         with suppress(FileError):
             save(self.settings.state_directory, self.state)

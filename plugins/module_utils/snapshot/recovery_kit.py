@@ -87,7 +87,7 @@ def write_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mappi
     lines = ["vault_recovery_store:", *(f"  {name}: {_format_yaml(value)}" for name, value in store.items())]
     for option, name in (("  ca_cert", STORE_CA), ("vault_recovery_ca_cert", VAULT_CA)):
         if certificates[name]:
-            lines.append(f"{option}: \"{{{{ lookup('ansible.builtin.env', 'PWD') }}}}/{name}\"")
+            lines.append(f"{option}: \"{{{{ '{name}' | custodes.security_dr.controller_path }}}}\"")
     if vault.get("tls_server_name"):
         lines.append(f"vault_recovery_tls_server_name: {_format_yaml(vault['tls_server_name'])}")
     variables = VARIABLES.format(url=json.dumps(vault["url"]), source="\n".join(lines))

@@ -40,9 +40,9 @@ class State:
     own_snapshots: dict[str, list[str]] = field(default_factory=dict)
     own_generations: dict[str, dict[str, str]] = field(default_factory=dict)
 
-    def remember(self, label: str, manifest: dict[str, Any], stored: set[str]) -> None:
-        """Add a snapshot that this host stored in a destination. Forget earlier snapshots that are not in `stored`."""
-        names = [earlier for earlier in self.own_snapshots.get(label, ()) if earlier in stored]
+    def remember(self, label: str, manifest: dict[str, Any]) -> None:
+        """Add a snapshot that this host stored. Keep names that are not listed, because a listing may be incomplete."""
+        names = self.own_snapshots.get(label, ())
         self.own_snapshots[label] = [*names, manifest["name"]][-MAX_OWN_SNAPSHOTS:]
         own_names = set(self.own_snapshots[label])
         newest = {**self.own_generations.get(label, {}), manifest["passport"]["key_generation"]: manifest["name"]}

@@ -139,7 +139,9 @@ class TestLatest:
         add(store, NOW, none=True)
         fetched = run_fetch(tmp_path, store, candidates=1)
         assert fetched.copy.entry.name == valid_name
-        assert [rejection["problem"] for rejection in fetched.rejected] == ["it is flagged: it is empty"] * 8
+        *flagged, unverified = (rejection["problem"] for rejection in fetched.rejected)
+        assert flagged == ["it is flagged: it is empty"] * 8
+        assert "it has no manifest" in unverified
 
     def test_stops_after_the_given_number_of_candidates(self, store: MemoryStore, tmp_path: Path) -> None:
         old = add(store, NOW - 2 * DAY)

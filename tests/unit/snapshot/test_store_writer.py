@@ -355,3 +355,35 @@ def test_option_that_a_store_would_misread_is_refused(options: dict[str, Any]) -
 @pytest.mark.parametrize("head", [{}, S3Error("denied", "AccessDenied", 403)])
 def test_copy_is_read_back_if_a_proxy_breaks_head_requests(head: Any) -> None:
     assert is_stored(Mock(send=Mock(side_effect=[head])), "key", "read", Mock(algorithm="sha256")) is None
+
+
+def test_incomplete_listing_does_not_end_the_protection_of_own_snapshots(
+    world: World,  # noqa: F811
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    run_day(world, 10)
+    monkeypatch.setattr(world.store("a"), "list_snapshots", list)
+    run_day(world, 10)
+    assert len(state.load(Path(world.config()["state_directory"])).own_snapshots["a"]) == 2
+
+
+def test_token_with_a_replaced_character_is_an_error() -> None:
+    send = Mock(side_effect=[{"IsTruncated": True, "NextContinuationToken": "a\ufffd"}, {"IsTruncated": False}])
+    client = Mock(list_objects_v2=send)
+    client.meta.method_to_api_mapping = {"list_objects_v2": "ListObjectsV2"}
+    with pytest.raises(StoreError, match="invalid character"):
+        S3Store({"bucket": "b"}, client).list_snapshots()
+
+
+def test_fetch_reports_a_newer_snapshot_without_a_manifest(tmp_path: Path) -> None:
+    store = MemoryStore("a")
+    add(store, NOW - 2 * DAY)
+    del store.manifests[newer := add(store, NOW - DAY)]
+    assert [entry["name"] for entry in fetch([store], "latest", tmp_path, 3, NOW).rejected] == [newer]
+
+
+def test_old_copy_that_is_requested_by_name_has_its_real_time(tmp_path: Path) -> None:
+    store = MemoryStore("a")
+    old, name = add(store, NOW - 30 * DAY), f"prod-{NOW:%Y%m%dT%H%M%SZ}.snap"
+    store.data[name], store.manifests[name] = store.data[old], store.manifests[old]
+    assert fetch([store], name, tmp_path, 3, NOW).to_dict()["taken_at"] == (NOW - 30 * DAY).isoformat()

@@ -77,8 +77,9 @@ def _check_s3(options: Mapping[str, Any]) -> None:
                 f"{subject} sets {name} to {value!r}. Valid values: {', '.join(choices[:-1])} or {choices[-1]}."
             )
     # Some services remove such parts from a key but not from the prefix of a listing, which is then empty.
-    if (prefix := options.get("prefix", "").strip("/")) and {"", ".", ".."} & set(prefix.split("/")):
-        raise StoreError(f"{subject} has a prefix with '//', '.' or '..'. Remove that part of the prefix.")
+    prefix = options.get("prefix", "").strip("/")
+    if (prefix and {"", ".", ".."} & set(prefix.split("/"))) or "\\" in prefix:
+        raise StoreError(f"{subject} has a prefix with '//', '.', '..' or a backslash. Remove that part.")
     if set(options.get("proxies", ())) - {"http", "https"}:
         raise StoreError(f"{subject} has an unknown key in proxies. Valid keys: http or https.")
     for pair in _REQUIRED_TOGETHER:

@@ -53,6 +53,8 @@ def get_advice(operation: str, code: str, status: int, reason: str) -> str:
             "Object lock protects the object: wait until the lock expires, and set retention.max_age_days higher than "
             "object_lock_days."
         )
+    if code == "AccessDenied" and operation.startswith("list_objects"):
+        return f"{_ADVICE[code]} A listing needs s3:ListBucket. Without it, request a snapshot by name."
     if code == "NoSuchKey" and operation.startswith("list_"):
         return "Check that endpoint_url has the port of the S3 API, and does not contain the bucket name."
     return _ADVICE.get(code, "")

@@ -14,6 +14,7 @@ from datetime import datetime
 from functools import partial
 from typing import Any
 
+from ...command_output import hide_in_output
 from ...host.deadline import SlowResponseError
 from ...redaction import Redactor
 from ...text import escape_line
@@ -156,6 +157,8 @@ def quote_safely(options: Mapping[str, Any], text: object) -> str:
     The agent and action plugins report errors without a module's redaction. A traceback would show the original
     text, so raise the new error without its cause.
     """
+    if type(text).__name__ == "CredentialRetrievalError":
+        text = hide_in_output(str(text))  # The error quotes the output of a credential_process.
     redactor = Redactor([options, {"token": os.environ.get("AWS_SESSION_TOKEN")}])
     return escape_line(redactor.text(str(text)[: 100 * _MAX_MESSAGE_LENGTH])[:_MAX_MESSAGE_LENGTH])
 

@@ -62,6 +62,9 @@ def list_pages(bucket: Bucket, operation: str, action: str, **arguments: Any) ->
         next_operation, position = _get_next_request(operation, page)
         if not position or str(position) in visited:
             raise bucket.invalid_response(action, operation, "the listing is incomplete, and has no next page")
+        # SeaweedFS replaces a control character in its token, so the next page would begin after other keys.
+        if "\ufffd" in "".join(position.values()):
+            raise bucket.invalid_response(action, operation, "a page ends with a key that has an invalid character")
         if time.monotonic() > deadline:
             raise bucket.invalid_response(action, operation, f"the listing was not complete after {seconds} seconds")
         visited.add(str(position))
