@@ -54,7 +54,7 @@
 
     - name: Add the batch to the summary
       custodes.security_dr.host_detection_summary:
-        directory: "{{ host_detection_rollout_directory | default(lookup('ansible.builtin.env', 'PWD') ~ '/host-detection-rollout') }}"
+        directory: "{{ host_detection_rollout_directory | default('host-detection-rollout') | custodes.security_dr.controller_path }}"
       run_once: true
       register: __host_detection_summary
 

@@ -94,3 +94,13 @@ def test_hosts_can_be_selected_in_the_inventory(tmp_path: Path) -> None:
     (tmp_path / "group_vars" / "all.yml").write_text("vault_snapshot_hosts: watchdog\n")
     _code, output = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"))
     assert re.findall(r"fatal: \[(\S+)\]: UNREACHABLE", output) == ["host-of-watchdog"], output
+
+
+def test_work_directory_is_in_the_current_directory_without_pwd(tmp_path: Path) -> None:
+    """The command sudo removes PWD."""
+    defaults = Path(__file__).parents[2] / "roles/vault_recovery/defaults/main.yml"
+    task = {"ansible.builtin.debug": {"var": "vault_recovery_directory"}}
+    play = {"hosts": "localhost", "gather_facts": False, "vars_files": [str(defaults)], "tasks": [task]}
+    (playbook := tmp_path / "play.yml").write_text(json.dumps([play]))
+    finished = Playbook({}, tmp_path / "run", None, str(playbook), {"PWD": ""}).run()
+    assert re.search(r"vault_recovery_directory: /\S+/vault-recovery", finished.output), finished.output

@@ -50,4 +50,4 @@ ca_rotation_retire: ""
 
 # Directory on the controller that stores the roots, copies of the hosts' trust stores, and the reissuance state. It contains no
 # secrets. Keep the directory until the rotation is complete.
-ca_rotation_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/ca-rotation"
+ca_rotation_directory: "{{ 'ca-rotation' | custodes.security_dr.controller_path }}"

@@ -11,7 +11,7 @@ dr_drill_confirm: ""
 # Maintenance window, such as {begin: "2026-11-27T20:00Z", end: "2026-11-27T22:00Z"}. A drill does not start outside this window.
 dr_drill_window: {}
 # Directory on the controller that stores the drill records. Each drill has one record.
-dr_drill_records: "{{ lookup('ansible.builtin.env', 'PWD') }}/dr-drills"
+dr_drill_records: "{{ 'dr-drills' | custodes.security_dr.controller_path }}"
 # Whether the drill aborts if one of its parts fails.
 dr_drill_stop_on_failure: false
 # Seconds until the rollback timer on the host rolls a fault back.

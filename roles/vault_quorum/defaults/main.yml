@@ -15,4 +15,4 @@ vault_quorum_stop_timeout: 60
 vault_quorum_wait_timeout: 120
 
 # Directory on the controller for the journal, the lock and the records.
-vault_quorum_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/vault-quorum"
+vault_quorum_directory: "{{ 'vault-quorum' | custodes.security_dr.controller_path }}"

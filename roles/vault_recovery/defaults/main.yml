@@ -64,7 +64,7 @@ vault_recovery_redundancy_timeout: 120
 
 # Directory on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs its own
 # directory.
-vault_recovery_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/vault-recovery"
+vault_recovery_directory: "{{ 'vault-recovery' | custodes.security_dr.controller_path }}"
 # Path on the controller to a metrics file for the node_exporter textfile collector. The Grafana dashboard shows it as an annotation.
 vault_recovery_metrics_file: ""
 # Lock on each node, which prevents a simultaneous recovery from another controller. A reboot removes it.
