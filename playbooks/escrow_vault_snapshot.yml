@@ -87,22 +87,12 @@
           when: __vault_escrow_remote
 
         # The copy module opens the snapshot by name. It would follow a link, or copy a whole directory.
-        - name: Check whether another user can replace the snapshot
-          custodes.security_dr.safe_file_info:
-            paths: ["{{ __vault_escrow_snapshot.path }}.json"]
-          delegate_to: localhost
-          become: false
-          vars:
-            ansible_python_interpreter: "{{ ansible_playbook_python }}"
-          register: __vault_escrow_source_check
-          when: __vault_escrow_remote
-
         - name: Fail if another user can replace the snapshot
           ansible.builtin.fail:
             msg: >-
               Cannot copy {{ __vault_escrow_snapshot.path }} to {{ inventory_hostname }}: another user can write to its directory or to a parent.
               No store was changed. Copy the snapshot and its manifest to a directory that only you can write to, and use that path.
-          when: __vault_escrow_remote and __vault_escrow_source_check.exposed
+          when: __vault_escrow_remote and __vault_escrow_snapshot.exposed
 
         - name: Copy the snapshot to the host
           ansible.builtin.copy:

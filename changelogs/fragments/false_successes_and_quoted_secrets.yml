@@ -17,18 +17,22 @@ security_fixes:
   - A Kubernetes namespace can no longer block the roots of other namespaces with a ConfigMap.
   - vault_recovery_postcheck module - add the option ``nodes``, so that the checks never run in another cluster.
   - vault_server role - requires ``vault_server_checksum`` for a binary, because another user could replace the file.
-  - Modules and the snapshot CronJob refuse an unknown option without a value, and do not name it. It can be the end of an unquoted password.
+  - Modules refuse an unknown option without a value, and the snapshot CronJob refuses any such option. It can be the end of an unquoted password.
   - Only the standard output of kubectl chooses the port of a port forward. A Kubernetes API server could redirect the token to a local service.
   - vault_server_config module - errors hide the values of the environment file.
   - vault_recovery_node_check module - skips a server that runs as root in a container. Its libraries could gain root on the host.
   - vault_server role - does not open a private configuration directory while it has other files that every user could read.
   - Host detection sends events to the webhooks if it cannot write them to its log, and masks the secrets in ``AuthorizedKeysCommand``.
   - The tasks that apply a ConfigMap or a PrometheusRule show no diff, because the previous object may contain secrets.
+  - An incomplete listing no longer makes a host forget its own snapshots. On SeaweedFS, a writer of the bucket could make the host delete them.
+  - vault_server_config module - the validation no longer inherits Ansible's terminal, through which Vault's user could forge the result.
 breaking_changes:
   - An S3 store refuses a ``prefix`` with ``//``, ``.`` or ``..``, and a key of ``proxies`` other than ``http`` or ``https``.
   - fluent_bit role - the default of ``fluent_bit_local_directory`` is ``/var/lib/fluent-bit/local``. On Ubuntu, another user can write to ``/var/log``.
   - A snapshot name may have only a number in parentheses, because zsh can run other text as a command.
 bugfixes:
+  - The default work directories and the recovery kit work with ``sudo``, which removes ``PWD``.
+  - A flagged copy that you request by name is reported with the time in its manifest. A fetch lists a newer snapshot without a manifest as rejected.
   - vault_raft_snapshot and vault_snapshot_fetch modules - create a missing ``dest`` that ends with a slash. Each run overwrote one file of that name.
   - An S3 download continues after a lost connection. A fetch chose an older snapshot instead.
   - The error page of a proxy no longer counts as a sealed node, as a node without a seal, or as a refused restore.

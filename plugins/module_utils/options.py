@@ -5,11 +5,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 MAY_BE_EMPTY = frozenset({"namespace"})
 """Options for which the empty string is a valid value, such as the root namespace."""
+_QUOTING = "Put a space after each colon, and quote each value that has a comma"
 
 
 def empty_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> str | None:
@@ -35,14 +36,22 @@ def find_yaml_mistakes(spec: Mapping[str, Mapping[str, Any]], params: Mapping[st
     """Yield a description of each mistake that Ansible would report by quoting a value, which may be a secret."""
     known = {name for option, rules in spec.items() for name in (option, *rules.get("aliases", ()))}
     if any(params[name] is None and not str(name).startswith("_ansible_") for name in params.keys() - known):
-        yield "an unknown option has no value. Put a space after each colon, and quote each value that has a comma"
+        yield f"an unknown option has no value. {_QUOTING}"
     for option, rules in spec.items():
+        value = params.get(option)
+        if rules.get("no_log") and option != "proxies" and isinstance(value, Mapping) and None in value.values():
+            yield f"a name in {option} has no value. {_QUOTING}"
         for name in params.keys() & {option, *rules.get("aliases", ())} if rules.get("options") else ():
             for item in params[name] if isinstance(params[name], list) else [params[name]]:
                 if isinstance(item, list):
                     yield f"{name} contains a list instead of a dictionary. Remove one level of brackets"
                 elif isinstance(item, Mapping):
                     yield from (f"in {name}, {inner}" for inner in find_yaml_mistakes(rules["options"], item))
+
+
+def list_unknown(options: Mapping[str, Any], known: Collection[str]) -> list[str]:
+    """Return the unknown names for a message. A name without a value is hidden, because it may be part of a secret."""
+    return sorted("(hidden)" if options[name] is None else name for name in options if name not in known)
 
 
 def empty_items(spec: Mapping[str, Mapping[str, Any]], values: Mapping[str, Any]) -> str | None:

@@ -122,6 +122,11 @@ rekey:
   returned: success
   type: str
   sample: null
+exposed:
+  description: Whether another user can replace the snapshot or one of its parent directories.
+  returned: success
+  type: bool
+  sample: false
 store_clock_offset:
   description: Seconds by which the store's clock is ahead of this host's clock. V(null) for a directory.
   returned: success
@@ -138,6 +143,8 @@ key_counts:
 from datetime import datetime, timezone
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.service_paths import is_exposed
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import find
 
@@ -158,7 +165,11 @@ def main() -> None:
         found = find(Path(options["path"]), options["candidates"], datetime.now(timezone.utc), options["seal_type"])
         for warning in found.warnings:
             module.warn(warning)
-        return found.to_dict()
+        try:
+            exposed = is_exposed(str(found.path))
+        except FileError:
+            exposed = True
+        return {**found.to_dict(), "exposed": exposed}
 
     module.run(action)
 

@@ -165,7 +165,7 @@ newer_than_start:
   sample: true
 """
 
-from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -212,9 +212,8 @@ def main() -> None:
     module = SecurityDrModule(SPEC, vault=False)
     options = module.params
 
-    def run(command: Sequence[str]) -> tuple[int, str, str]:
-        code, out, err = module.run_command(list(command))
-        return code, out, err
+    # Without data, Vault's user would inherit the terminal through which the result returns, and could forge it.
+    run = partial(module.run_command, data="\n")
 
     def action() -> dict[str, Any]:
         desired = DesiredState(

@@ -20,7 +20,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.erro
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import mask_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError, CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.options import find_yaml_mistakes, list_unknown
 from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import (
     Redactor,
     find_inline_secrets,
@@ -28,8 +29,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.redaction imp
     hide_url,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import Bucket
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import Bucket, make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import _find_aws_credentials
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import from_response
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import format_errors
@@ -254,3 +256,21 @@ def test_more_passwords_in_commands_are_recognized(command: str) -> None:
 def test_host_that_cannot_be_resolved_is_shown_without_credentials() -> None:
     with pytest.raises(AnsibleFilterError, match=r"postgres://\(hidden\)@db on"):
         resolved([{"host": "postgres://app:a..b@db"}])
+
+
+def test_name_without_a_value_is_not_quoted() -> None:
+    options = {"password": "ab", "rest": None}
+    assert list_unknown(options, ()) == ["(hidden)", "password"]
+    assert "a name in secrets has no value" in next(
+        find_yaml_mistakes({"secrets": {"no_log": True}}, {"secrets": options})
+    )
+
+
+def test_output_of_a_credential_process_is_hidden(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (config := tmp_path / "config").write_text("[profile p]\ncredential_process = sh -xc 'TOKEN=sesame; false'\n")
+    monkeypatch.setenv("AWS_CONFIG_FILE", str(config))
+    with pytest.raises(CustodesError, match="custom-process") as login:
+        _find_aws_credentials("p")
+    with pytest.raises(CustodesError, match="custom-process") as store:
+        make_client({"bucket": "b", "profile": "p"}, 1, 0)
+    assert "sesame" not in f"{login.value} {store.value}"

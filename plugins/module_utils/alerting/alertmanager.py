@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..options import list_unknown
 from ..redaction import looks_like_token
 from .alertmanager_own import (
     HEARTBEAT_ALERTS,
@@ -271,7 +272,7 @@ def _build_heartbeat_route(name: str, receiver: Mapping[str, Any]) -> dict[str, 
 def _build_smtp(settings: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     options = dict(settings)
     password = options.pop("auth_password_secret", None)
-    unknown = sorted(options.keys() - set(SMTP))
+    unknown = list_unknown(options, SMTP)
     if unknown:
         raise AlertingError(
             f"Unknown option '{unknown[0]}' in 'smtp'. Valid options: {', '.join((*SMTP, 'auth_password_secret'))}."
@@ -295,7 +296,7 @@ def _build_receiver(name: str, settings: Any, secrets: Secrets) -> Receiver:
         raise AlertingError(f"The receiver {name} has the unknown type {kind!r:.40}. Valid types: {', '.join(_KINDS)}.")
     key, required, optional, build_section = _KINDS[kind]
     missing = sorted(set(required) - options.keys())
-    unknown = sorted(options.keys() - {*required, *optional})
+    unknown = list_unknown(options, {*required, *optional})
     if missing:
         raise AlertingError(f"The receiver {name} does not set {missing[0]}, which is required.")
     if unknown:

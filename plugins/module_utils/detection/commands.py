@@ -102,7 +102,9 @@ def _find_known_secrets(texts: list[str]) -> list[str]:
     found = {secret for text in {*texts} for secret in find_secrets(("command",), text.replace("KEY-----", "KEY "))}
     # The user name in "-u USER:PASSWORD" is evidence, so only the password is masked.
     users = set(re.findall(r"""-(?:[fiksLSv]*[uU]|user)[ =]["']?([^\s:"']{1,100}:)""", texts[0]))
-    found = {secret.partition(":")[2] if secret[: secret.find(":") + 1] in users else secret for secret in found}
+    found = {
+        (secret.partition(":")[2] or secret) if secret[: secret.find(":") + 1] in users else secret for secret in found
+    }
     return sorted((secret for secret in found if len(secret) >= MIN_SECRET_LENGTH), key=len, reverse=True)
 
 

@@ -113,7 +113,9 @@ def make_work_directory(path: Path) -> None:
         with open_directory(path) as directory:
             is_shared = directory.is_shared()
     except OSError as error:
-        raise FileError(f"Cannot create {path}: {explain(error)}. Choose another directory.") from error
+        advice = "If another user started a run in it, continue as that user. " if os.path.isdir(path) else ""
+        advice += "Otherwise, choose another directory." if advice else "Choose another directory."
+        raise FileError(f"Cannot create {path}: {explain(error)}. {advice}") from error
     current = os.path.realpath(os.environ.get("PWD") or ".")
     if is_shared or (resolve(str(path)) != current and is_exposed(str(path), current)):
         raise FileError(

@@ -12,6 +12,7 @@ from typing import Any
 
 from ..host.files import read_regular
 from ..host.untrusted import MAX_BYTES
+from ..options import list_unknown
 from ..redaction import find_inline_secrets, looks_like_token
 from . import fluent_bit, kubernetes, listeners, preflight, rotation, s3, snippet
 from .errors import LogsError
@@ -123,7 +124,7 @@ def _build_options(params: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _reject_unknown(owner: str, spec: Mapping[str, Any], kind: str) -> None:
-    unknown = sorted(set(spec) - _OPTIONS[kind])
+    unknown = list_unknown(spec, _OPTIONS[kind])
     if unknown:
         valid = ", ".join(sorted(_OPTIONS[kind]))
         raise LogsError(f"{owner} has unknown options: {', '.join(unknown)}. Valid options: {valid}.")

@@ -87,13 +87,23 @@ def _find_aws_credentials(profile: Optional[str]) -> tuple[str, str, Optional[st
             "auth_method aws_iam needs boto3 to find AWS credentials. Install boto3, or set aws_access_key and "
             "aws_secret_key."
         ) from error
-    credentials = boto3.session.Session(profile_name=profile).get_credentials()
-    if credentials is None:
+    from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
+
+    from ..command_output import hide_in_output  # noqa: PLC0415
+
+    try:
+        credentials = boto3.session.Session(profile_name=profile).get_credentials()
+        frozen = credentials and credentials.get_frozen_credentials()
+    except (BotoCoreError, ClientError) as error:
+        # The error quotes the output of a credential_process.
+        raise VaultConfigError(
+            f"auth_method aws_iam cannot get AWS credentials: {hide_in_output(str(error))}"
+        ) from None
+    if frozen is None:
         raise VaultConfigError(
             "auth_method aws_iam found no AWS credentials in the options, the environment, the profile or the host "
             "role. Set aws_access_key and aws_secret_key, or aws_profile."
         )
-    frozen = credentials.get_frozen_credentials()
     return frozen.access_key, frozen.secret_key, frozen.token
 
 

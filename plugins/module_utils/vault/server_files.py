@@ -166,6 +166,10 @@ class ServerFiles:
         if not self._check:
             for directory in self._desired.directories:
                 self._create_directory(directory)
+            # Until now, the previous owner of a directory could replace a file that was up to date.
+            pending_files = [
+                file for file in files if file in pending_files or read(file.path, MAX_FILE_BYTES) != file.content
+            ]
             for file in pending_files:
                 put(file.path, file.content)
         return Outcome(
@@ -265,9 +269,9 @@ class ServerFiles:
             code, out, err = self._run([*command, "-skip=Check Autounseal Encryption"])
         # Exit code 2 means that there are only warnings, or that the program crashed.
         if code not in (0, 2) or _CRASH in err or _UNKNOWN_OPTION in out:
-            output = "; ".join(parse_problems(out)) or (out + err).strip()
             for value in sorted(_list_values(self._desired.environment.content), key=len, reverse=True):
-                output = output.replace(value, HIDDEN.strip())
+                out, err = out.replace(value, HIDDEN.strip()), err.replace(value, HIDDEN.strip())
+            output = "; ".join(parse_problems(out)) or (out + err).strip()
             raise VaultConfigError(
                 f"The server rejected the new configuration {self._desired.config.path}: "
                 f"{hide_in_file(output.replace(stage, 'STAGE'), is_message=True)}. "
@@ -287,7 +291,8 @@ class ServerFiles:
 def _list_values(environment: str) -> list[str]:
     """Return the values of an environment file that are long enough to be secrets, also as Go quotes them."""
     quoted = re.findall(r'(?ms)^\w+="((?:[^"\\]|\\.){8,})"', environment)
-    return [form for value in quoted for form in (value, re.sub(r"\\(.)", r"\1", value))]
+    lines = [line for value in quoted for line in map(str.strip, value.split("\n")) if len(line) >= 8]
+    return [form for line in lines for form in (line, re.sub(r"\\(.)", r"\1", line))]
 
 
 def account(name: str, *, check: bool = False) -> Account:

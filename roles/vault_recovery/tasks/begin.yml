@@ -31,7 +31,8 @@
         msg: "{{ __vault_recovery_string_vars | join(' and ') }} must be a list. -e NAME=VALUE always sets a string, so use a variables file or JSON."
       - violated: "{{ __vault_recovery_unknown_options | length > 0 }}"
         msg: >-
-          vault_recovery_auth has unknown options: {{ __vault_recovery_unknown_options | map('regex_replace', '[:=].*', '') | join(', ') }}.
+          vault_recovery_auth has unknown options: {{ vault_recovery_auth | dict2items | selectattr('key', 'in', __vault_recovery_unknown_options)
+          | rejectattr('value', 'none') | map(attribute='key') | map('regex_replace', '[:=].*', '') | join(', ') or 'a name without a value' }}.
           Valid options are {{ __vault_recovery_auth_options | join(', ') }}.
 
 - name: Lock the recovery directory and start the journal
