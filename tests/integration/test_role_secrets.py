@@ -100,7 +100,7 @@ def test_roles_refuse_mistakes_without_quoting_them(tmp_path: Path) -> None:
         "vault_snapshot_heartbeat": {f"url:https://hc/{SECRET}": None},
         "vault_snapshot_destinations": [{"type": "filesystem", "path": "nas/backups"}],
         "fluent_bit_indices": [{"url": "https://127.0.0.1:1", f"password:{SECRET}": None}],
-        "monitoring_rules_labels": {"note": "s." + "Ab1" * 8},
+        "monitoring_rules_labels": {"note": "first line\ns." + "Ab1" * 8},
     }
     finished = Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run("-vvv")
     assert SECRET not in finished.output

@@ -274,3 +274,10 @@ def test_output_of_a_credential_process_is_hidden(tmp_path: Path, monkeypatch: p
     with pytest.raises(CustodesError, match="custom-process") as store:
         make_client({"bucket": "b", "profile": "p"}, 1, 0)
     assert "sesame" not in f"{login.value} {store.value}"
+
+
+def test_tasks_that_replace_a_foreign_object_show_no_diff() -> None:
+    files = (Path(__file__).parents[2] / "roles").glob("*/tasks/*.yml")
+    tasks = [task for file in files if file.stem in ("apply", "install") for task in yaml.safe_load(file.read_text())]
+    modules = {"kubernetes.core.k8s", "ansible.builtin.yum_repository"}
+    assert {task.get("diff") for task in tasks if modules & set(task)} == {False}

@@ -321,3 +321,16 @@ def test_private_directory_with_other_files_is_not_opened(host: Host) -> None:
         host.apply()
     other.chmod(0o640)
     host.apply()
+
+
+def test_file_that_is_replaced_during_the_validation_is_written_again(host: Host) -> None:
+    host.apply()
+    files, environment = host.files(), host.root / "etc/vault.env"
+
+    def replace_environment(_command: Sequence[str]) -> tuple[int, str, str]:
+        environment.write_text("LD_PRELOAD=x")
+        return 0, "", ""
+
+    files._run = replace_environment
+    files.apply()
+    assert environment.read_text() == SECRET
