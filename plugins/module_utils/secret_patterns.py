@@ -37,7 +37,7 @@ PROXY_PASSWORD = r"""(?i)(?:proxy[= ]|(?<!\S)-x )["']?[\w.%-]{1,80}:(?!//|\$)(\S
 URL_OPTION = r"(?:.*_)?(?:urls?|uri|proxy|proxies|nodes|address|endpoint)"
 ORDINARY_SEGMENT = r"(?=.{0,15}\Z)[a-z._-]*\d{0,2}|\{\w+\}"
 TOKEN = (
-    r"\bhv[sbr]\.[\w-]+|\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # noqa: S105 - a pattern
+    r"\bhv[sbr]\.[\w-]+|\b(?i:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})\b"  # noqa: S105 - a pattern
     r"|(?<![A-Za-z0-9])(?=[A-Za-z]*\d)(?=\d*[A-Za-z])[A-Za-z0-9]{20,}"
 )
 # In the path of a URL, a token may contain - and _. The capital letters distinguish it from a name.

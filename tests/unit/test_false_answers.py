@@ -15,11 +15,14 @@ from unittest.mock import Mock, create_autospec
 
 import pytest
 import requests
+import urllib3
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.kubernetes_api import KubernetesApi
 from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes.kubectl import PortForward
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import PRIMARY, SECONDARY, metrics_ready
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_node
@@ -28,9 +31,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stor
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import unseal
 from unit.modules.runner import Runner
 from unit.test_hostile_responses import answer
 from unit.test_hostile_servers import serve
+from unit.vault.fake import URL, FakeVault, node
 
 ROLES = Path(__file__).parents[2] / "roles"
 
@@ -127,3 +133,21 @@ def test_readiness_probe_follows_no_redirect() -> None:
         with serve(lambda peer: peer.sendall(response)) as url:
             assert not metrics_ready(url)
         assert metrics_ready(target)
+
+
+def test_404_of_a_proxy_does_not_mean_that_an_object_is_missing() -> None:
+    def find(path: str, body: bytes) -> Any:
+        with answer(404, body) as url:
+            return KubernetesApi(url, urllib3.PoolManager(), lambda: None).find(path, dict)
+
+    assert find("/apis/cert-manager.io/v1", b"404 page not found") is None
+    assert find("/api/v1/namespaces/a/configmaps/b", b'{"message": "not found"}') is None
+    with pytest.raises(CaError, match="without a Kubernetes status"):
+        find("/api/v1/namespaces/a/configmaps/b", b"404 page not found")
+
+
+def test_lost_response_is_not_a_refused_key_share(vault: FakeVault) -> None:
+    node(vault, URL, 503)
+    vault.on("PUT", "sys/unseal", b"<html>", 504)
+    with pytest.raises(VaultError, match=r"^PUT sys/unseal .* HTTP 504"):
+        unseal(vault.client(), ["a", "b", "c"])

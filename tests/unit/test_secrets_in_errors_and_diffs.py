@@ -27,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.redaction imp
     find_inline_secrets,
     hide_in_file,
     hide_url,
+    looks_like_token,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import Bucket, make_client
@@ -281,3 +282,7 @@ def test_tasks_that_replace_a_foreign_object_show_no_diff() -> None:
     tasks = [task for file in files if file.stem in ("apply", "install") for task in yaml.safe_load(file.read_text())]
     modules = {"kubernetes.core.k8s", "ansible.builtin.yum_repository"}
     assert {task.get("diff") for task in tasks if modules & set(task)} == {False}
+
+
+def test_uuid_in_capitals_looks_like_a_token() -> None:
+    assert looks_like_token("/bulk/B5A79AAD-D822-46CC-80D1-819F80D7BFB0/tag")

@@ -89,6 +89,9 @@ class KubernetesApi:
         message = None
         with suppress(DataError):
             message = load_json(data, {"message": str}).get("message")
+        # Only the discovery of an unknown API group has a 404 in plain text. Callers take any other 404 as a deletion.
+        if status == 404 and not message and path.count("/") > 3:
+            raise InvalidResponseError(f"{failure}: HTTP 404 without a Kubernetes status. Check each proxy.")
         advice = _ADVICE.get(status, "")
         raise KubernetesError(f"{failure}: HTTP {status}, {(message or 'no message')[:500]}.{advice}", status)
 
@@ -139,9 +142,9 @@ class KubernetesApi:
             content = join_chunks(response.stream(16 * 1024), _MAX_BYTES)
             # A module cannot recognize a token in a message that is cut off in the middle of that token.
             token = authorization.partition(" ")[2].encode()
-            return response.status, content.replace(
-                token, HIDDEN.encode()
-            ) if token and response.status > 299 else content
+            if token and response.status > 299:
+                content = content.replace(token, HIDDEN.encode())
+            return response.status, content
 
         for delay in _RETRY_DELAYS if method == "GET" else ():
             with suppress(urllib3.exceptions.TimeoutError, urllib3.exceptions.ProtocolError):

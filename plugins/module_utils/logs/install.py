@@ -78,7 +78,12 @@ class Change(NamedTuple):
             # Show that a value has changed without showing the value.
             after += "# A value has changed.\n" if before == after else ""
         header = {"before_header": self.desired.path, "after_header": self.desired.path}
-        return {**header, "before": NOT_OURS if self.is_foreign else before, "after": after}
+        # A unit that the operator wrote has another header, and may have secrets in any form.
+        is_other_unit = self.desired.path.endswith(".service") and before.split("\n")[0] not in (
+            "",
+            after.split("\n")[0],
+        )
+        return {**header, "before": NOT_OURS if self.is_foreign or is_other_unit else before, "after": after}
 
 
 def mask_values(environment: str) -> str:

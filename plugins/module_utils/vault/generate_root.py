@@ -103,6 +103,11 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
                     "PUT", "sys/generate-root/update", json={"key": share, "nonce": attempt.get("nonce")}
                 )
             except VaultApiError as error:
+                if not error.errors:
+                    raise VaultConfigError(
+                        f"Cannot generate a root token: {error} If a proxy lost the last response, the token exists. "
+                        "Search the audit log for sys/generate-root/update, and revoke that token by its accessor."
+                    ) from None
                 raise VaultConfigError(
                     f"{client.connection.url} refused key share {number} of {len(key_shares)} "
                     f"({format_errors(error)}). Check that you supplied this cluster's recovery key shares "

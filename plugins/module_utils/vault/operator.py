@@ -137,6 +137,8 @@ def unseal(
         except VaultApiError as error:
             if migrate and _MIGRATING in str(error):
                 break
+            if not error.errors:
+                raise
             raise VaultConfigError(
                 f"{client.connection.url} refused key share {number} of {len(key_shares)} ({format_errors(error)}). "
                 "Check that the key shares belong to this cluster and to the node's current seal, and that you "

@@ -11,6 +11,8 @@
       - vault_server_install_method != 'archive' or (vault_server_archive | length > 0 and vault_server_checksum is match('sha256:'))
       - vault_server_install_method != 'binary' or (vault_server_binary | length > 0 and vault_server_checksum | length > 0)
       - (vault_server_tls_cert | length > 0) == (vault_server_tls_key | length > 0)
+      # YAML reads {NAME:SECRET} as a name, and systemd would log that invalid assignment.
+      - vault_server_environment | reject('match', '\w+$') | list == []
       # The error about a missing file would show the key.
       - "'PRIVATE KEY-----' not in vault_server_tls_cert ~ vault_server_tls_key ~ vault_server_ca_cert"
       # Any other URL would be treated as a path, and the error would show its credentials.
@@ -21,7 +23,7 @@
       group {{ vault_server_group }} and needs vault_api_addr (https://HOST:PORT). The installation method 'archive' needs
       vault_server_archive and vault_server_checksum (sha256:…). The method 'binary' needs vault_server_binary and that checksum. Set both
       vault_server_tls_cert and vault_server_tls_key to paths, or set neither. vault_server_ca_cert is a path too.
-      The URL of an archive must start with https:// or http://.
+      The URL of an archive must start with https:// or http://. A name in vault_server_environment has only letters, digits and underscores.
 
 # Each node's configuration contains the addresses of all nodes. The role also queries all nodes before and after each
 # restart.

@@ -56,6 +56,8 @@
   when:
     - __vault_server_was_running and __vault_server_written.newer_than_start and not ansible_check_mode
     - not __vault_server_serves and not __vault_server_self.reachable
+    # A server that crashes at every start needs the new files.
+    - __vault_server_unit.status.SubState | default('') != 'auto-restart'
 
 # The role compares the time when Vault's files last changed with the time when Vault started. If a run is killed before
 # the restart, the next run therefore still restarts the node.

@@ -389,6 +389,12 @@ def test_diff_shows_neither_a_file_of_another_user_nor_the_target_of_a_link(host
         host.configure()
 
 
+def test_diff_does_not_show_a_unit_that_the_operator_wrote(host: Host) -> None:
+    host.configure()
+    (host.root / "etc/systemd/system/fluent-bit.service").write_text("[Unit]\nEnvironment=LICENSE=sesame\n")
+    assert "sesame" not in str(host.configure()["diff"])
+
+
 def test_rollback_restores_the_previous_mode(host: Host) -> None:
     unit = host.root / "etc/systemd/system/fluent-bit.service"
     unit.parent.mkdir(parents=True)
