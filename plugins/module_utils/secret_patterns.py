@@ -98,7 +98,10 @@ INDIRECT_VALUE = (
 # The vault and bao commands print a table of keys and values by default.
 TABLE_ROW = r"(?m)^([ \t]*([\w.-]{1,80})[ \t]{2,})\S[^\r\n]*"
 # The match ends before the value, so that the search also finds the inner assignment of Environment=TOKEN=value.
-ASSIGNMENT = r"""(?<![\w.-])([\w.-]{1,80})(?:(?:\\*["'])?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)"""
+# With the modifier :file or :env, an option of keytool takes a name instead of the password.
+ASSIGNMENT = (
+    r"""(?<![\w.-])(?!-\w{3,9}pass:(?:file|env)\b)([\w.-]{1,80})(?:(?:\\*["'])?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)"""
+)
 # The meaning of a short option depends on the program: -p is also a port, or the beginning of -print.
 ARGUMENTS = r"(?: +[^\s;|&]+){0,40}?"
 PASSWORD_OPTION = (

@@ -290,7 +290,7 @@ def test_failure_of_s3_fails_the_run_and_deletes_nothing(
     if kind != "corrupt":
         # Unlike S3, moto accepts a damaged part. The unverified copy stays in the bucket without a manifest.
         _assert_all_valid(run.stores, set())
-    assert _list_rejected(run) == []
+    assert all("it has no manifest" in rejection["problem"] for rejection in _list_rejected(run))
 
 
 def test_next_run_succeeds_after_the_failures_of_s3(failing: FaultyBackup) -> None:

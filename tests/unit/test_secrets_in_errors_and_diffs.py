@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import traceback
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -278,11 +279,20 @@ def test_output_of_a_credential_process_is_hidden(tmp_path: Path, monkeypatch: p
 
 
 def test_tasks_that_replace_a_foreign_object_show_no_diff() -> None:
+    def walk(tasks: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
+        for task in tasks:
+            yield task
+            yield from walk(task.get("block", []))
+
     files = (Path(__file__).parents[2] / "roles").glob("*/tasks/*.yml")
-    tasks = [task for file in files if file.stem in ("apply", "install") for task in yaml.safe_load(file.read_text())]
-    modules = {"kubernetes.core.k8s", "ansible.builtin.yum_repository"}
+    tasks = [task for file in files for task in walk(yaml.safe_load(file.read_text()))]
+    modules = {"kubernetes.core.k8s", "ansible.builtin.yum_repository", "ansible.builtin.template"}
     assert {task.get("diff") for task in tasks if modules & set(task)} == {False}
 
 
 def test_uuid_in_capitals_looks_like_a_token() -> None:
     assert looks_like_token("/bulk/B5A79AAD-D822-46CC-80D1-819F80D7BFB0/tag")
+
+
+def test_keytool_may_read_its_password_from_a_file() -> None:
+    assert find_inline_secrets({"command": ["keytool", "-storepass:file", "/etc/pass"]}) == []

@@ -34,6 +34,7 @@ def vault_result(record: Mapping[str, Any], file: str, attempts: int) -> Result:
             f"snapshot {os.path.basename(snapshot['path'])} of {snapshot['taken_at']}, SHA-256 {snapshot['sha256']}",
             f"{readable} of {len(canaries)} canary reads succeeded",
             f"{attempts} connection attempts from the DR cluster to production, all failed as required",
+            *(f"not checked: {subject}" for subject in record.get("postcheck", {}).get("unchecked", ())),
             f"recovery record {os.path.basename(file)}",
         ],
         "findings": [

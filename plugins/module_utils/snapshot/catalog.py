@@ -208,6 +208,14 @@ def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
             raise StoreError(f"{refusal} {error}") from error
 
 
+def list_unverified(copies: Iterable[Copy], after: datetime, now: datetime) -> list[dict[str, str]]:
+    """Return a rejection for the newest copy that is dated after `after` and has no manifest, if there is one."""
+    newer = (copy for copy in copies if not copy.entry.has_manifest and after < copy.entry.taken_at <= now)
+    problem = "it has no manifest, so it is used only if you request it by name"
+    newest = max(newer, key=lambda copy: copy.entry.taken_at, default=None)
+    return [{"name": newest.entry.name, "store": newest.store.label, "problem": problem}] if newest else []
+
+
 def find_future_dated(entries: Iterable[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:
     """Return the snapshots whose name contains a future timestamp."""
     return [entry for entry in entries if entry.taken_at > now + MAX_CLOCK_SKEW]

@@ -23,11 +23,12 @@ from .catalog import (
     isolate_store,
     list_copies,
     list_store,
+    list_unverified,
     sort_newest_first,
 )
 from .errors import RefusedError, SnapshotError, StoreError
 from .generations import describe_later_rekey
-from .ignored import describe_ignored, list_ignored, list_unverified
+from .ignored import describe_ignored, list_ignored
 from .manifest import check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
 from .names import SUFFIX, taken_at
 from .not_found import describe_not_found

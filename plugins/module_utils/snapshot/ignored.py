@@ -8,13 +8,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from datetime import datetime, timezone
-from typing import TYPE_CHECKING
 
 from .names import time_in_name
 from .stores.base import MAX_NAME_BYTES, Store
-
-if TYPE_CHECKING:
-    from .catalog import Copy
 
 _NO_TIME = datetime.min.replace(tzinfo=timezone.utc)
 
@@ -39,14 +35,6 @@ def list_ignored(stores: Iterable[Store], after: datetime = _NO_TIME) -> list[di
             )
             rejected.append({"name": shown, "store": store.label, "problem": problem})
     return rejected
-
-
-def list_unverified(copies: Iterable[Copy], after: datetime, now: datetime) -> list[dict[str, str]]:
-    """Return a rejection for the newest copy that is dated after `after` and has no manifest, if there is one."""
-    newer = (copy for copy in copies if not copy.entry.has_manifest and after < copy.entry.taken_at <= now)
-    problem = "it has no manifest, so it is used only if you request it by name"
-    newest = max(newer, key=lambda copy: copy.entry.taken_at, default=None)
-    return [{"name": newest.entry.name, "store": newest.store.label, "problem": problem}] if newest else []
 
 
 def describe_ignored(stores: Iterable[Store]) -> list[str]:

@@ -10,6 +10,7 @@
   ansible.builtin.slurp:
     src: "{{ __alertmanager_routes_drop_in }}"
   when: __alertmanager_routes_drop_in_existing.stat.exists
+  no_log: true
   register: __alertmanager_routes_drop_in_before
 
 # An interrupted run may have left a drop-in that the running Alertmanager does not use.
@@ -43,6 +44,8 @@
         dest: "{{ __alertmanager_routes_drop_in }}"
         mode: "0644"
       when: __alertmanager_routes_has_peers
+      # An operator may have added a secret to the previous drop-in.
+      diff: false
       register: __alertmanager_routes_drop_in_written
 
     - name: Remove the peers drop-in

@@ -10,6 +10,8 @@
   loop:
     - custodes-snapshot.service
     - custodes-snapshot.timer
+  # An operator may have added a secret to the previous unit.
+  diff: false
   register: __vault_snapshot_units
 
 - name: Enable and start the timer

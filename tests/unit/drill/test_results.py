@@ -31,6 +31,11 @@ def test_vault_recovery_result() -> None:
     assert result["findings"] == ["Snapshot prod-c.snap cannot be used: SHA256SUMS do not match."]
 
 
+def test_vault_result_lists_the_checks_that_did_not_run() -> None:
+    record = {**RECOVERY, "postcheck": {"unchecked": ["audit devices"]}}
+    assert "not checked: audit devices" in results.vault_result(record, "r", 1)["evidence"]
+
+
 def test_vault_snapshot_of_unknown_age() -> None:
     assert results.vault_result({**RECOVERY, "rpo_seconds": None}, "r", 1)["measurements"] == {"rto_seconds": 14.2}
 
