@@ -39,7 +39,7 @@ def find_yaml_mistakes(spec: Mapping[str, Mapping[str, Any]], params: Mapping[st
         yield f"an unknown option has no value. {_QUOTING}"
     for option, rules in spec.items():
         value = params.get(option)
-        if rules.get("no_log") and option != "proxies" and isinstance(value, Mapping) and None in value.values():
+        if option in ("credentials", "secrets") and isinstance(value, Mapping) and None in value.values():
             yield f"a name in {option} has no value. {_QUOTING}"
         for name in params.keys() & {option, *rules.get("aliases", ())} if rules.get("options") else ():
             for item in params[name] if isinstance(params[name], list) else [params[name]]:

@@ -165,7 +165,7 @@ newer_than_start:
   sample: true
 """
 
-from functools import partial
+from collections.abc import Sequence
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -212,8 +212,9 @@ def main() -> None:
     module = SecurityDrModule(SPEC, vault=False)
     options = module.params
 
-    # Without data, Vault's user would inherit the terminal through which the result returns, and could forge it.
-    run = partial(module.run_command, data="\n")
+    def run(command: Sequence[str]) -> Any:
+        # Vault's user must not inherit the terminal through which the result returns.
+        return module.run_command(["sh", "-c", 'exec "$@" </dev/null', "sh", *command])
 
     def action() -> dict[str, Any]:
         desired = DesiredState(

@@ -78,7 +78,7 @@ class Replay:
                 f"{API}/certificaterequests?limit=200&continue=2": {"items": current["requests"]},
                 "/api/v1/namespaces/app/secrets/api-tls": current["secret"],
             }
-            answer, status = objects.get(url), 200 if objects.get(url) else 404
+            answer, status = (objects[url], 200) if objects.get(url) else ({"message": "not found"}, 404)
         else:
             assert (method, url.partition("?")[0]) == ("PUT", f"{API}/certificates/api/status")
             self.updates.append((url, json.loads(body)))

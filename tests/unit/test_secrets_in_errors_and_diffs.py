@@ -268,6 +268,10 @@ def test_name_without_a_value_is_not_quoted() -> None:
     )
 
 
+def test_configuration_may_have_an_option_without_a_value() -> None:
+    assert list(find_yaml_mistakes({"config": {"no_log": True}}, {"config": {"metrics_file": None}})) == []
+
+
 def test_output_of_a_credential_process_is_hidden(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (config := tmp_path / "config").write_text("[profile p]\ncredential_process = sh -xc 'TOKEN=sesame; false'\n")
     monkeypatch.setenv("AWS_CONFIG_FILE", str(config))
@@ -286,8 +290,9 @@ def test_tasks_that_replace_a_foreign_object_show_no_diff() -> None:
 
     files = (Path(__file__).parents[2] / "roles").glob("*/tasks/*.yml")
     tasks = [task for file in files for task in walk(yaml.safe_load(file.read_text()))]
-    modules = {"kubernetes.core.k8s", "ansible.builtin.yum_repository", "ansible.builtin.template"}
+    modules = {"kubernetes.core.k8s", "ansible.builtin.template"}
     assert {task.get("diff") for task in tasks if modules & set(task)} == {False}
+    assert {task.get("no_log") for task in tasks if "ansible.builtin.yum_repository" in task} == {True}
 
 
 def test_uuid_in_capitals_looks_like_a_token() -> None:

@@ -29,8 +29,8 @@
     baseurl: "{{ fluent_bit_repository }}/rockylinux/$releasever/"
     gpgcheck: true
     gpgkey: "{{ fluent_bit_repository }}/fluentbit.key"
-  # The previous file may contain a password.
-  diff: false
+  # This module always returns the previous file, which may contain a password.
+  no_log: true
   when: fluent_bit_repository | length > 0 and ansible_facts['os_family'] == 'RedHat'
 
 - name: Update the apt package index

@@ -31,7 +31,9 @@ def run(
     capsys: pytest.CaptureFixture[str],
     diagnosed: list[tuple[int, str, str]],
 ) -> Runner:
-    monkeypatch.setattr(AnsibleModule, "run_command", lambda _module, _command, data: data and diagnosed[-1])
+    monkeypatch.setattr(
+        AnsibleModule, "run_command", lambda _module, command: "</dev/null" in command[2] and diagnosed[-1]
+    )
     owner = (os.geteuid(), os.getegid())
     monkeypatch.setattr(server_files.ServerFiles.__init__, "__defaults__", (owner,))
     (tmp_path / "vault").touch()
