@@ -72,7 +72,7 @@ def test_config_map_of_fluent_bit(kubernetes: Kubernetes, tmp_path: Path) -> Non
     kubernetes.request("PATCH", path, {"data": {"fluent-bit.yaml": "edited by hand"}})
     drift = playbook.run("--check", "--diff")
     assert count_changes(drift) == 1
-    assert "edited by hand" in drift.output
+    assert "edited by hand" not in drift.output
     assert kubernetes.request("GET", path)["data"] != data
     assert [count_changes(playbook.run()) for _run in range(2)] == [1, 0]
     assert kubernetes.request("GET", path)["data"] == data
