@@ -36,6 +36,11 @@
         msg: "Cannot list snapshots: set vault_recovery_store, or set vault_recovery_snapshot to the path of a directory, such as ./snapshots/."
       when: __vault_snapshot_store | length == 0
 
+    - name: Fail if the directory does not exist
+      ansible.builtin.fail:
+        msg: "Cannot list snapshots: {{ __vault_snapshot_directory.path }} is not a directory that you can open. Correct vault_recovery_snapshot."
+      when: "'/' in vault_recovery_snapshot | default('') and __vault_snapshot_directory.path is not directory"
+
     - name: Read the list of snapshots and their manifests
       custodes.security_dr.vault_snapshot_store_info:
         stores: "{{ [__vault_snapshot_store] }}"

@@ -104,3 +104,9 @@ def test_work_directory_is_in_the_current_directory_without_pwd(tmp_path: Path) 
     (playbook := tmp_path / "play.yml").write_text(json.dumps([play]))
     finished = Playbook({}, tmp_path / "run", None, str(playbook), {"PWD": ""}).run()
     assert re.search(r"vault_recovery_directory: /\S+/vault-recovery", finished.output), finished.output
+
+
+def test_listing_fails_if_its_directory_does_not_exist(tmp_path: Path) -> None:
+    variables = {"vault_recovery_snapshot": f"{tmp_path}/typo/"}
+    finished = Playbook(variables, tmp_path / "run", None, "playbooks/list_vault_snapshots.yml").run()
+    assert "typo/ is not a directory that you can open" in finished.flat_output, finished.output

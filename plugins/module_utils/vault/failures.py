@@ -84,7 +84,7 @@ def from_exception(
     label = f"{method} {path.replace('/v1/', '', 1)} at {base}"
 
     if "CERTIFICATE_VERIFY_FAILED" in texts or "certificate verify failed" in texts:
-        explanation = explain_certificate_error(texts, "ca_cert (or VAULT_CACERT)")
+        explanation = explain_certificate_error(texts, "ca_cert (or VAULT_CACERT, or a playbook's *_ca_cert variable)")
         if "mismatch" in texts or "doesn't match" in texts:
             explanation = f"{explanation} Or set tls_server_name (or VAULT_TLS_SERVER_NAME) to such a name."
         return VaultConfigError(f"{label}: {explanation or _get_root_cause(causes)}"), True

@@ -106,7 +106,7 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
                 if not error.errors:
                     raise VaultConfigError(
                         f"Cannot generate a root token: {error} If a proxy lost the last response, the token exists. "
-                        "Search the audit log for sys/generate-root/update, and revoke that token by its accessor."
+                        "Look up the accessors in auth/token/accessors, and revoke the root token that was just issued."
                     ) from None
                 raise VaultConfigError(
                     f"{client.connection.url} refused key share {number} of {len(key_shares)} "
