@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+import subprocess
 import sys
 import threading
 import time
@@ -229,6 +230,20 @@ def test_missing_isolation_fault_without_effect_and_lost_alert_fail_their_parts(
     assert [node.health() for node in site.dr.nodes] == [501, 501, 501]
     assert "The fault had no effect and was rolled back" in join_findings(record)
     assert "DR_DRILL_TEST did not arrive at the webhook receiver within 2 s" in join_findings(record)
+
+
+def test_failed_host_detection_part_names_the_cause(site: DrillLab, tmp_path: Path, tiny: Path) -> None:
+    site.prepare("host_detection")
+    options: dict[str, Any] = {"dr_drill_records": str(tmp_path / "records"), "dr_drill_host_detection_objective": 1}
+    receiver = {"type": "webhook", "url": f"{site.lab.receiver.http}/control/nothing"}
+    site.drill_playbook(**options, dr_drill_host_detection_receiver=receiver).run("--tags", "host_detection")
+    findings = join_findings(read_newest_record(tmp_path / "records"))
+    assert re.search(r"no alert about it.*Log store: \w+\. Webhooks in that run: \d+ sent", findings)
+
+    subprocess.run(["mount", "-o", "remount,noexec", tiny], check=True)
+    options |= {"dr_drill_host_detection_directory": str(tiny), "dr_drill_fault_wait": 3}
+    site.drill_playbook(**options).run("--tags", "host_detection")
+    assert "must not be mounted with noexec" in join_findings(read_newest_record(tmp_path / "records"))
 
 
 def test_failed_search_for_an_earlier_alert_fails_the_monitoring_part(site: DrillLab, tmp_path: Path) -> None:

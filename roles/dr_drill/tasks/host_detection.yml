@@ -36,6 +36,24 @@
       poll: 0
       changed_when: true
 
+    # The previous task does not wait for the program, and does not notice if the program cannot start.
+    - name: Wait until the simulated miner runs
+      ansible.builtin.command:
+        argv: [pgrep, -f, "{{ __dr_drill_miner_directory.path | basename }}/xmrig"]
+      register: __dr_drill_miner
+      until: __dr_drill_miner.rc == 0
+      retries: "{{ dr_drill_fault_wait }}"
+      delay: 1
+      changed_when: false
+      failed_when: false
+
+    - name: Fail if the simulated miner does not run
+      ansible.builtin.fail:
+        msg: >-
+          Cannot test host detection: pgrep does not find the process {{ __dr_drill_miner_directory.path }}/xmrig on {{ dr_drill_host_detection_host }}
+          ({{ __dr_drill_miner.msg | default('no details', true) }}). The host needs pgrep, and dr_drill_host_detection_directory must not be mounted with noexec.
+      when: __dr_drill_miner.rc != 0
+
     - name: Save the start time of the simulated miner
       ansible.builtin.set_fact:
         __dr_drill_start_time: "{{ now().timestamp() }}"
@@ -72,8 +90,10 @@
       ansible.builtin.fail:
         msg: >-
           {{ dr_drill_host_detection_host }} ran a program named xmrig, but after {{ dr_drill_host_detection_objective }} s the
-          {{ dr_drill_host_detection_receiver.type }} receiver has no alert about it. {{ __dr_drill_delivery.problem }} On the host, check the output of
-          custodes detect --last and of journalctl -u custodes-detection.service.
+          {{ dr_drill_host_detection_receiver.type }} receiver has no alert about it. {{ __dr_drill_delivery.problem }}
+          The scan {{ 'reported' if __dr_drill_miner_marker in __dr_drill_scan.stdout else 'did not list' }} the program.
+          {{ __dr_drill_scan.stdout_lines | select('match', 'Log store|Webhooks|NOT SCANNED|.*Next attempt in') | join(' ') }}
+          On the host, check the output of custodes detect --last and of journalctl -u custodes-detection.service.
       when: not __dr_drill_delivery.arrived
 
     - name: Record the result of the host detection drill
