@@ -99,6 +99,8 @@ class StopCondition:
 
     def poll(self) -> str:
         """Return the reason to end the fault, or an empty string."""
+        if not self._queries and not self._problems:
+            self._answered_at = self._clock()  # The time between two polls is no outage.
         for one in self._alertmanagers:
             if one not in self._queries:
                 self._queries[one] = start_in_thread(self._list_new, one)
@@ -114,9 +116,11 @@ class StopCondition:
             self._problems.pop(one, None)
             self._answered_at = self._clock()
         limit = self._options["unreachable_after"]
-        if len(self._problems) < len(self._alertmanagers) or self._clock() - self._answered_at < limit:
+        is_answered = any(one not in self._problems and one not in self._queries for one in self._alertmanagers)
+        if is_answered or self._clock() - self._answered_at < limit:
             return ""
-        return f"no Alertmanager has responded for {limit:g} s: {' '.join(self._problems.values()).rstrip('.?'):.1000}"
+        problems = " ".join(self._problems.values()).rstrip(".?") or "the requests are still pending"
+        return f"no Alertmanager has responded for {limit:g} s: {problems:.1000}"
 
     def is_expected(self, labels: Labels) -> bool:
         """Return whether the fault declares the alert with these labels."""

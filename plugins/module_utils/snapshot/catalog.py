@@ -146,7 +146,7 @@ def affects_one_item(error: FileError) -> bool:
 
 def may_affect_one_item(error: FileError) -> bool:
     """Return whether other objects may work. After the loss of a disk, a store answers 500 for old objects only."""
-    return affects_one_item(error) or getattr(error, "status", None) in (410, 412, 423, 500)
+    return affects_one_item(error) or getattr(error, "status", None) in (410, 412, 416, 423, 424, 451, 500)
 
 
 @contextmanager
@@ -179,6 +179,7 @@ def list_copies(stores: Sequence[Store], name: str | None = None) -> tuple[list[
     """Return all copies in all stores, and the stores that could not be read.
 
     If a store refuses to list its snapshots or has too many, and `name` is set, look up only that snapshot.
+    Also look it up if the listing lacks it.
     Raises FileError if no store could be read.
     """
     copies: list[Copy] = []
@@ -196,7 +197,7 @@ def list_copies(stores: Sequence[Store], name: str | None = None) -> tuple[list[
 
 def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
     try:
-        return store.list_snapshots()
+        entries = store.list_snapshots()
     except StoreError as refusal:
         # One key that the service cannot list must not block a request by name.
         has_responded = isinstance(refusal, (RefusedError, InvalidResponseError)) or hasattr(refusal, "status")
@@ -206,6 +207,11 @@ def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
             return [store.look_up(name)]
         except FileError as error:
             raise StoreError(f"{refusal} {error}") from error
+    # A listing can omit an object. In a versioned bucket, SeaweedFS omits NAME if the key NAME/x exists.
+    if name is not None and all(entry.name != name for entry in entries):
+        with suppress(FileError):
+            return [*entries, store.look_up(name)]
+    return entries
 
 
 def list_unverified(copies: Iterable[Copy], after: datetime, now: datetime) -> list[dict[str, str]]:

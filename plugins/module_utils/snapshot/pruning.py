@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from datetime import datetime
 
 from ..host.files import FileError
-from .catalog import Copy, may_affect_one_item
+from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, may_affect_one_item
 from .generations import read_generations
 from .retention import Retention, select_for_deletion
 from .stores.base import MAX_NAME_BYTES, Store, StoredSnapshot
@@ -52,16 +52,21 @@ def select_expired(
     own_flagged = (Copy(store, entry) for entry in flagged if entry.name in own_names)
     protected.update(snapshots[0] for snapshots in read_generations(own_flagged, with_flagged=True).values())
 
+    failures: set[StoredSnapshot] = set()
+
     def is_valid(entry: StoredSnapshot) -> bool:
         copy = Copy(store, entry, entries)
         try:
             manifest = copy.compared_manifest()
         except FileError as error:
             if not may_affect_one_item(error):
+                failures.add(entry)
+            if len(failures) >= MAX_UNREADABLE_MANIFESTS:
                 raise
             protected.add(entry)
             on_skip(copy, str(error))
             return False
+        failures.clear()
         return manifest is not None and not manifest.get("flagged")
 
     expired = select_for_deletion(entries, now, rule, is_valid)

@@ -68,7 +68,7 @@ def test_invalid_options_are_refused(options: dict[str, Any]) -> None:
 
 
 def test_short_loss_of_alertmanager_is_tolerated() -> None:
-    condition = StopCondition(OPTIONS, clock=iter([0, 29, 30]).__next__)
+    condition = StopCondition(OPTIONS, clock=iter([0, 0, 29, 30]).__next__)
     assert condition.poll() == ""
     assert condition.poll().startswith("no Alertmanager has responded for 30 s")
 
@@ -162,4 +162,16 @@ def test_a_slow_alertmanager_does_not_delay_the_next_poll(monkeypatch: pytest.Mo
     alerts.append({"labels": {"alertname": "Sealed"}})
     assert poll_until_stopped(condition) == "an unexpected alert is firing: Sealed"
     assert len(slow_queries) <= 1
+    released.set()
+
+
+def test_a_pending_request_does_not_extend_unreachable_after(monkeypatch: pytest.MonkeyPatch) -> None:
+    now, released = [0.0], threading.Event()
+    condition = StopCondition({**OPTIONS, "unreachable_after": 5}, clock=lambda: now[0])
+    monkeypatch.setattr(Alertmanager, "list_active_alerts", lambda *_server, **_options: released.wait(20) and [])
+    monkeypatch.setattr(stop_condition, "_POLL_SECONDS", 0.01)
+    now[0] = 100
+    assert condition.poll() == ""
+    now[0] = 105
+    assert condition.poll() == "no Alertmanager has responded for 5 s: the requests are still pending"
     released.set()

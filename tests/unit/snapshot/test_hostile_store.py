@@ -203,3 +203,30 @@ def test_lock_cannot_add_lines_to_the_message(directory: Path) -> None:
         lock_store(store, {"id": "mine"}, ["n"], "", NOW, writes=False)
     assert str(caught.value).isprintable()
     assert len(str(caught.value)) < 2000
+
+
+@pytest.mark.parametrize(("failing_days", "pruned_days"), [(set(), (9, 8, 7, 6, 5)), ({1, 5, 6, 7, 8, 9}, ())])
+def test_one_unavailable_manifest_does_not_block_retention(failing_days: set[int], pruned_days: tuple[int]) -> None:
+    failing = {name_at(NOW - day * DAY) for day in failing_days} | {name_at(NOW - DAY / 2)}
+
+    class DegradedStore(MemoryStore):
+        def read_manifest(self, name: str) -> dict[str, Any] | None:
+            if name in failing:
+                raise S3Error("unavailable", "SlowDownRead", 503)
+            return super().read_manifest(name)
+
+    store = DegradedStore("a")
+    for day in (9, 8, 7, 6, 5, 1, 0.5):
+        store.add(NOW - day * DAY)
+    upload = Upload(Destination(store, retention=Retention(0, 1)))
+    upload.prune(NOW, set(store.data))
+    assert upload.pruned == [name_at(NOW - day * DAY) for day in pruned_days]
+    assert upload.prune_problem == (None if pruned_days else "unavailable")
+
+
+def test_snapshot_that_the_listing_omits_can_be_fetched_by_name(directory: Path, tmp_path: Path) -> None:
+    class ForgetfulStore(FilesystemStore):
+        def list_snapshots(self) -> list[Any]:
+            return [entry for entry in super().list_snapshots() if entry.name != GOOD]
+
+    assert fetch([ForgetfulStore(str(directory))], GOOD, tmp_path, 1, NOW).copy.entry.name == GOOD

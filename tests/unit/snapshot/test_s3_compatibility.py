@@ -52,6 +52,14 @@ def test_uses_the_first_accepted_checksum(client: Any, stub: Stubber, refusals: 
     assert store.checksum_matches(NAME, sha256) is None
 
 
+def test_unrecognized_refusal_names_the_requested_protection(client: Any, stub: Stubber) -> None:
+    expect_no_object(stub)
+    for _algorithm in range(4):
+        stub.add_client_error("put_object", "InvalidRequest", http_status_code=400)
+    with pytest.raises(FileError, match=r"The request also set ObjectLockMode=COMPLIANCE\.$"):
+        put(make_store(client, **LOCK))
+
+
 @pytest.mark.parametrize(("code", "option"), [("BadDigest", "auto"), ("ExpiredToken", "auto"), ("Other", "sha256")])
 def test_does_not_weaken_the_checksum(client: Any, stub: Stubber, code: str, option: str) -> None:
     expect_no_object(stub)

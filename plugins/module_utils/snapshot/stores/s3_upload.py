@@ -28,6 +28,7 @@ _PARALLEL_UPLOADS = 2
 
 _CHECKSUM_FIELDS = {"sha256": "ChecksumSHA256", "crc32": "ChecksumCRC32", "md5": "ContentMD5", "none": ""}
 """Request field of each checksum algorithm, in order of preference."""
+_PROTECTION_FIELDS = ("ServerSideEncryption", "ObjectLockMode", "StorageClass")
 _TRANSFER_ERRORS = {
     "BadDigest",
     "XAmzContentSHA256Mismatch",
@@ -173,7 +174,7 @@ class Upload:
 
     def _send_part(self) -> None:
         if self._id is None:
-            self._sent.append(_negotiate(self._bucket, self._start))
+            self._sent.append(_negotiate(self._bucket, self._start, self._attributes))
         else:
             self._wait_for_parts(_PARALLEL_UPLOADS - 1)
             self._in_flight.append(start_in_thread(self._upload, self._id, self._number, self._part))
@@ -214,10 +215,10 @@ def put_object(bucket: Bucket, key: str, action: str, body: BytesIO, attributes:
         bucket.send("put_object", action, Key=key, Body=body, **fields, **attributes)
         return UploadedObject(size, algorithm, digest, single_part=True)
 
-    return _negotiate(bucket, send)
+    return _negotiate(bucket, send, attributes)
 
 
-def _negotiate(bucket: Bucket, send: Callable[[str], _Result]) -> _Result:
+def _negotiate(bucket: Bucket, send: Callable[[str], _Result], attributes: Mapping[str, Any]) -> _Result:
     """Call `send` with each allowed checksum algorithm until the service accepts one.
 
     Each upload tries the algorithms again with its own requests, because a service can accept an algorithm for a
@@ -236,6 +237,8 @@ def _negotiate(bucket: Bucket, send: Callable[[str], _Result]) -> _Result:
             errors[algorithm] = error
     first, last = errors["sha256"], errors["none"]
     detail = "" if str(first) == str(last) else f" The result with sha256 was: {first}"
+    if requested := [f"{name}={attributes[name]}" for name in _PROTECTION_FIELDS if name in attributes]:
+        detail += f" The request also set {', '.join(requested)}."
     raise S3Error(f"{last} The request failed with every checksum, and without one.{detail}", last.code, last.status)
 
 
