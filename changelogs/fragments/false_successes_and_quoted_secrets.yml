@@ -44,3 +44,7 @@ bugfixes:
   - A recovery warns about a lock in the snapshot store that it cannot read.
   - prometheus_reload module - fails if Prometheus refuses to format an expression. It treated all expressions as equal.
   - vault_server role - restarts no running node if no node responds. It could leave every node sealed.
+  - dr_drill role - waits until the simulated miner runs, and reports if it cannot start. If its alert does not arrive, the error shows the state of the delivery.
+  - One manifest for which a store always answers HTTP 503 no longer blocks retention. A snapshot that a listing omits can be fetched by name.
+  - Check mode refuses the same work directories as a real recovery or drill.
+  - vault_escrow_snapshot module - refuses to start if another user controls the path of an audit log.

@@ -91,7 +91,9 @@ class KubernetesApi:
             message = load_json(data, {"message": str}).get("message")
         # Only the discovery of an unknown API group has a 404 in plain text. Callers take any other 404 as a deletion.
         if status == 404 and not message and path.count("/") > 3:
-            raise InvalidResponseError(f"{failure}: HTTP 404 without a Kubernetes status. Check each proxy.")
+            raise InvalidResponseError(
+                f"{failure}: HTTP 404 without a Kubernetes status. Check the API server URL and its proxy."
+            )
         advice = _ADVICE.get(status, "")
         raise KubernetesError(f"{failure}: HTTP {status}, {(message or 'no message')[:500]}.{advice}", status)
 

@@ -73,8 +73,8 @@ class Drill:
             DrillError: a record cannot be read, the chain of records is broken, or a finding to close does not exist.
         """
         killed_record = killed_sha256 = None
+        make_work_directory(self.directory, check_mode=self.check_mode)
         if not self.check_mode:
-            make_work_directory(self.directory)
             playbook_lock.acquire(self.directory, playbook_lock.current_holder(), LOCK)
             killed_drill = self._read_journal()
             if killed_drill is not None and self._record_file(killed_drill).exists():

@@ -14,12 +14,13 @@ from typing import Any, Optional
 
 from ..errors import CustodesError
 from ..host.files import FileError, new_file
+from ..host.service_paths import is_exposed
 from ..snapshot.archive import verify_file
 from ..snapshot.catalog import Copy, isolate_store, list_store, may_affect_one_item
 from ..snapshot.description import describe
 from ..snapshot.download import file_name
 from ..snapshot.errors import SnapshotError
-from ..snapshot.manifest import Origin, check_fields, known_seal_type
+from ..snapshot.manifest import Origin, check_fields, known_dependencies, known_seal_type
 from ..snapshot.names import time_in_name
 from ..snapshot.stores.base import Store
 from ..snapshot.verification import verify_copy
@@ -120,6 +121,7 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
             "was started. Set seal_type to the seal type of the source cluster."
         )
     _check_audit_stanzas(source, request.extra_config)
+    _check_audit_paths(source, request.extra_config)
     isolation.check_isolation(request.must_not_reach, 3.0)
     result: dict[str, Any] = {
         "isolation_warning": isolation.format_isolation_warning(request.must_not_reach, source["key_counts"])
@@ -174,6 +176,19 @@ def _check_audit_stanzas(source: Mapping[str, Any], extra_config: str) -> None:
             f"({missing}). Nothing was started. Copy the source cluster's audit stanzas unchanged to "
             "vault_escrow_extra_config (module option extra_config), and create their log directories on this host."
         )
+
+
+def _check_audit_paths(source: Mapping[str, Any], extra_config: str) -> None:
+    """Raise EscrowError if another user can redirect an audit log, which the ephemeral node opens by name."""
+    devices = known_dependencies(source["manifest"] or {})["audit_devices"] or ()
+    for device in (*devices, *read_stanzas(extra_config).values()):
+        path = device.get("file_path") or ""
+        if path.startswith("/") and is_exposed(path):
+            raise EscrowError(
+                f"Cannot create the escrow snapshot: the restored copy writes its audit log to {path}, and another "
+                "user on this host can replace that path with a link. Nothing was started. Make the file's directories "
+                "writable only by this user, or use another host."
+            )
 
 
 def _create(

@@ -99,28 +99,32 @@ def _is_replaceable(location: str, trusted: str) -> bool:
     return False
 
 
-def make_work_directory(path: Path) -> None:
+def make_work_directory(path: Path, *, check_mode: bool = False) -> None:
     """Create the directory of a recovery or a drill on the controller with mode 0700, if it is missing.
 
     Tasks use this directory by name and act on its files, so no other user may control it. The parents are checked only
     below the directory in which ansible-playbook was started, because its writers already control ansible.cfg.
 
+    In check mode, run the same checks, but create nothing.
+
     Raises:
         FileError: the directory cannot be created, or another user can change it.
     """
+    current = os.path.realpath(os.environ.get("PWD") or ".")
+    is_shared = False
     try:
-        make_directory(path)
-        with open_directory(path) as directory:
+        if not check_mode:
+            make_directory(path)
+        with suppress(FileNotFoundError), open_directory(path) as directory:
             is_shared = directory.is_shared()
     except OSError as error:
         advice = "If another user started a run in it, continue as that user. " if os.path.isdir(path) else ""
         advice += "Otherwise, choose another directory." if advice else "Choose another directory."
         raise FileError(f"Cannot create {path}: {explain(error)}. {advice}") from error
-    current = os.path.realpath(os.environ.get("PWD") or ".")
     if is_shared or (resolve(str(path)) != current and is_exposed(str(path), current)):
         raise FileError(
             f"Cannot use {path}: another user can write to it or to one of its parent directories, and could forge its "
-            "files. Nothing was changed. Use a directory that only you can write to."
+            "files. No file was written. Use a directory that only you can write to."
         )
 
 

@@ -53,8 +53,8 @@ class Recovery:
                 cluster.
             FileError: the directory cannot be used.
         """
+        make_work_directory(self.directory, check_mode=not self.writes)
         if self.writes:
-            make_work_directory(self.directory)
             lock.acquire(self.directory, lock.current_holder(), "recovery")
         previous = Journal.load(self.directory)
         # Reuse the previous lock ID, even if the journal is renamed below. The locks of a killed run still exist, and

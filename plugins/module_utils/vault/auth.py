@@ -97,7 +97,8 @@ def _find_aws_credentials(profile: Optional[str]) -> tuple[str, str, Optional[st
     except (BotoCoreError, ClientError) as error:
         # The error quotes the output of a credential_process.
         raise VaultConfigError(
-            f"auth_method aws_iam cannot get AWS credentials: {hide_in_output(str(error))}"
+            f"auth_method aws_iam cannot get AWS credentials: {hide_in_output(str(error))} Check the AWS profile, or "
+            "set aws_access_key and aws_secret_key."
         ) from None
     if frozen is None:
         raise VaultConfigError(

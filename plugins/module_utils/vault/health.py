@@ -113,7 +113,7 @@ def read_health(client: VaultClient) -> NodeHealth:
             )
         seal = _read_seal_status(client)
         if health.get("initialized") is None and seal.get("initialized") is None:
-            problem = f"sys/health at {url} returned HTTP {status} without the state of a node. Check each proxy."
+            problem = f"sys/health at {url} returned HTTP {status} without the state of a node. Use the node's own URL."
             return NodeHealth(url=url, reachable=False, http_status=status, problem=problem)
         leader = client.get_optional("sys/leader") or {}
         address = leader.get("leader_address") or None

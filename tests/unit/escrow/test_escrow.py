@@ -333,3 +333,15 @@ def test_an_escrow_snapshot_that_looks_like_an_outdated_copy_is_refused(source: 
         job._store(made, request.stores[0], manifest)
     with pytest.raises(FileError, match=r"A recovery would skip.*a copy of the older snapshot"):
         job.run(request, {}, check_mode=True)
+
+
+@pytest.mark.parametrize("is_in_manifest", [True, False])
+def test_an_audit_log_that_another_user_can_redirect_is_refused(tmp_path: Path, is_in_manifest: bool) -> None:
+    path = str(tmp_path / "audit.log")
+    manifest = {"dependencies": {"audit_devices": [{"file_path": "stdout"}, {"file_path": None}, {"file_path": path}]}}
+    stanza = f'audit "file" "main" {{ options {{ file_path = "{path}" }} }}'
+    arguments = ({"manifest": manifest}, "") if is_in_manifest else ({"manifest": None}, stanza)
+    job._check_audit_paths(*arguments)
+    tmp_path.chmod(0o777)
+    with pytest.raises(EscrowError, match=f"audit log to {path}, and another user"):
+        job._check_audit_paths(*arguments)

@@ -238,6 +238,15 @@ def test_work_directory_below_another_user_is_refused(attacker: Attacker, monkey
             service_paths.make_work_directory(attacker.home / name)
 
 
+def test_check_mode_refuses_the_same_work_directories(attacker: Attacker, tmp_path: Path) -> None:
+    for path in (attacker.home, attacker.home / "drills"):
+        with pytest.raises(FileError, match="another user can write to it"):
+            service_paths.make_work_directory(path, check_mode=True)
+    service_paths.make_work_directory(tmp_path / "new/drills", check_mode=True)
+    assert not (attacker.home / "drills").exists()
+    assert not (tmp_path / "new").exists()
+
+
 def test_parent_of_a_work_directory_needs_no_read_permission(attacker: Attacker) -> None:
     uid = attacker.home.stat().st_uid
     attacker.home.parent.chmod(0o711)
