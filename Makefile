@@ -43,6 +43,9 @@ molecule: setup ## roles and playbooks on hosts with systemd: containers of this
 pki: setup ## rotations with real SPIRE, ACME and Kubernetes, and trust stores with real clients (the first run builds SPIRE)
 	@$(LAYERS) pki
 
+month: setup ## host detection during a month of ordinary administration, and with rpm (downloads 250 MB of packages)
+	@$(LAYERS) month
+
 kubernetes: setup ## recoveries, faults and manifests on a real Kubernetes node, which takes root and micromamba
 	@$(LAYERS) kubernetes
 
@@ -76,4 +79,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test unit unit-all lint sanity integration molecule pki kubernetes logs compat bench docs format setup lock clean
+.PHONY: help demo drill test unit unit-all lint sanity integration molecule pki month kubernetes logs compat bench docs format setup lock clean

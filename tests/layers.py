@@ -121,6 +121,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "molecule-alerts": lambda: _molecule("molecule-alerts"),
     "molecule-vault": lambda: _molecule("molecule-vault"),
     "pki": lambda: [[*PYTEST, "--verbose", "--capture=no", "tests/pki"]],
+    "month": lambda: [[*PYTEST, "--verbose", "--capture=no", "tests/month"]],
     "kubernetes": lambda: [[*PYTEST, "--verbose", "tests/k8s"]],
     "logs": lambda: [[*PYTEST, "--verbose", "--numprocesses=3", "--dist=loadfile", "-rsP", "tests/logs"]],
     "bench": lambda: [[PYTHON, "-m", "benchmarks"]],

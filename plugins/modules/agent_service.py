@@ -54,8 +54,8 @@ options:
     default: {}
   units:
     description:
-      - Contents of one service unit and one timer unit, keyed by unit name. The units are installed in
-        C(/etc/systemd/system).
+      - Contents of service units and timer units, at least one of each, keyed by unit name. The units are installed in
+        C(/etc/systemd/system). The module verifies the first service.
     type: dict
     required: true
   path:

@@ -1,15 +1,15 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare the agent's scan with detect.sh, a typical operator script, on a host that runs 400 processes.
+"""Compare the agent's scan with detect.sh, a typical operator script, on hosts with 400 and with 5,000 processes.
 
     python -m benchmarks.detect
 
-Both query the same two servers on loopback. A second measurement is the CPU time of a scan of 5,000 processes and 2,000
-listeners in a simulated /proc. If they do not run as root, both see fewer processes.
+Both query the same two servers on loopback. The scan is measured as the role installs it, with the resident process,
+whose CPU time is included, and also without it. One process in five runs between two scans; the others are idle.
 
-As root, the benchmark runs in its own PID namespace. Unlike the script, the scan also inspects the networks of
-containers and reads more about suspicious processes, so other processes of the machine would distort the comparison.
+The benchmark needs root. It runs in its own PID and network namespaces, with empty temporary directories, because the
+processes and files of this machine would distort the comparison.
 """
 
 from __future__ import annotations
@@ -17,60 +17,33 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import statistics
+import signal
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from benchmarks._measure import BenchmarkError, Row, cpu_ratio, main, note, ratio, run
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import idle
+from benchmarks._measure import BenchmarkError, Row, Run, main, note, ratio, run
 from lab.pki import Authority
-from lab.processes import spawn
+from lab.processes import wait_for
 from lab.receiver import Receiver
 
-RATIO_GOAL = 1.0
+WALL_GOAL = 1.0
+CPU_GOALS = {400: 1.0, 5000: 0.4}
+"""Ratio of the CPU times by number of processes."""
 RSS_GOAL = 30  # MiB
-CPU_GOAL = 1.0  # seconds
-RUNS = 31
-PROCESSES = 400
-MANY_PROCESSES, MANY_LISTENERS = 5000, 2000
+RUNS = 2 * idle.MAX_SKIPPED_SCANS
+"""The resident process checks idle processes too in one of MAX_SKIPPED_SCANS scans. The mean includes these scans."""
 SCRIPT = Path(__file__).with_name("detect.sh")
-ISOLATION_FLAGS = ["-I", "-S"]
-NAMESPACE = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"]
+NAMESPACE = ["unshare", "--pid", "--net", "--fork", "--mount-proc", "--kill-child"]
 IN_NAMESPACE_VARIABLE = "BENCHMARK_IN_NAMESPACE"
-"""Environment variable that marks the process inside the PID namespace."""
-
-# Prints the peak memory of the scan and of each of its child processes when they end. ru_maxrss is unsuitable: it
-# includes the memory of the parent at the fork.
-_PEAK_MEMORY_SCRIPT = """
-import os, runpy, sys
-end = os._exit
-def exit_with_peak(code):
-    status = open("/proc/self/status", "rb").read()
-    os.write(1, b"PEAK %s\\n" % status.partition(b"VmHWM:")[2].split()[0])
-    end(code)
-os._exit = exit_with_peak
-sys.argv = sys.argv[1:]
-runpy.run_path(sys.argv[0], run_name="__main__")
-"""
-_LARGE_SCAN_SCRIPT = """
-import datetime, resource, sys
-sys.path.insert(0, sys.argv[1])
-from custodes.detection import procfs
-from custodes.detection.scanners import listeners, processes
-today = datetime.date.today().isoformat()
-proc = procfs.Proc(sys.argv[2])
-found = [
-    processes.scan(proc, processes.Options.from_config({})),
-    listeners.scan(proc, listeners.Options.from_config({}, today)),
-]
-used = resource.getrusage(resource.RUSAGE_SELF)
-cpu_seconds = used.ru_utime + used.ru_stime
-print(cpu_seconds, *(len(scan.findings) for scan in found), *(len(scan.blind_spots) for scan in found))
-"""
+"""Environment variable that marks the process inside the namespaces."""
 
 
 def host_python() -> str:
@@ -84,22 +57,25 @@ def host_python() -> str:
 
 
 @contextmanager
-def busy_host(directory: Path) -> Iterator[None]:
-    """Start sleeping processes until the host has PROCESSES processes, and stop them at the end."""
+def busy_host(count: int) -> Iterator[list[int]]:
+    """Start sleeping processes, and yield their IDs."""
     sleep = shutil.which("sleep") or "sleep"
-    existing = sum(entry.name.isdigit() for entry in Path("/proc").iterdir())
-    with (directory / "sleepers.log").open("wb") as log:
-        sleepers = [
-            spawn([sleep, "3600"], log, env={"PATH": os.defpath}, cwd=directory)
-            for _unused in range(existing, PROCESSES)
-        ]
+    environment = {"PATH": os.defpath, "HOME": "/", "LANG": "C.UTF-8"}
+    pids = [os.posix_spawn(sleep, ["sleep", f"3600.{number}"], environment) for number in range(count)]
     try:
-        yield
+        yield pids
     finally:
-        for sleeper in sleepers:
-            sleeper.kill()
-        for sleeper in sleepers:
-            sleeper.wait()
+        for pid in pids:
+            os.kill(pid, signal.SIGKILL)
+            os.waitpid(pid, 0)
+
+
+def wake(pids: list[int]) -> None:
+    """Make each process run for a moment."""
+    for number, state in ((signal.SIGSTOP, os.WUNTRACED), (signal.SIGCONT, os.WCONTINUED)):
+        for pid in pids:
+            os.kill(pid, number)
+            os.waitpid(pid, state)
 
 
 def write_config(directory: Path, server: str, ca_file: Path) -> Path:
@@ -108,8 +84,6 @@ def write_config(directory: Path, server: str, ca_file: Path) -> Path:
     content = {
         "state_directory": str(directory / "state"),
         "log_directory": str(directory / "log"),
-        # Simulates a host without findings. The script reads the owner of every listener, even of allowed ones.
-        "listeners": {"allowed": [{"port": "1-65535", "reason": "listeners of this machine"}]},
         "infrastructure": {
             "log_store": {"type": "loki", "url": server, "ca_cert": str(ca_file)},
             "vault": [{"name": "vault", "url": server, "ca_cert": str(ca_file)}],
@@ -122,114 +96,69 @@ def write_config(directory: Path, server: str, ca_file: Path) -> Path:
     return file
 
 
-def compare_with_script(directory: Path, agent: Path) -> Iterator[Row]:
-    """Run the scan and the script alternately."""
+def compare(directory: Path, agent: Path, count: int) -> Iterator[Row]:
+    """Run the scan with and without the resident process, and the script, in turns."""
     authority = Authority(directory / "pki")
-    with Receiver(certificate=authority.issue("server")) as server, busy_host(directory):
+    with Receiver(certificate=authority.issue("server")) as server, busy_host(count) as pids:
         server.answer("v1/sys/health", body={"initialized": True, "sealed": False, "standby": False})
         server.answer("ready")
-        file = write_config(directory, server.https, authority.ca_file)
-        arguments = [str(agent), "detect", "--run", "--config", str(file)]
-        baseline = directory / "baseline"
-        baseline.touch()
-        environment = {
-            "BASELINE": str(baseline),
-            "ALERTS": str(directory / "alerts"),
-            "VAULT": server.https,
-            "LOKI": server.https,
-            "CACERT": str(authority.ca_file),
-        }
-        pairs = []
-        for number in range(RUNS + 1):
-            # The order is ours, theirs, theirs, ours, because a run is slower after a run of the other side.
-            script = run(["sh", str(SCRIPT)], environment) if number % 2 else None
-            pairs.append((run(arguments), script or run(["sh", str(SCRIPT)], environment)))
-        # The first pair does not count: it writes the baseline, and the caches of Python and of the kernel are cold.
-        del pairs[0]
-        lines = run([host_python(), *ISOLATION_FLAGS, "-c", _PEAK_MEMORY_SCRIPT, *arguments]).output.splitlines()
-        peaks = [int(line.split()[1]) / 1024 for line in lines if line.startswith("PEAK ")]
-    row = ratio(f"scan of a host with {PROCESSES} processes vs a shell script", pairs, RATIO_GOAL)
-    yield row
-    yield cpu_ratio(row)
-    yield Row(f"scan, peak memory of the largest of its {len(peaks)} processes", max(peaks), "MiB", RSS_GOAL)
+        config = ["--config", str(write_config(directory, server.https, authority.ca_file))]
+        (directory / "baseline").touch()
+        script = {"BASELINE": str(directory / "baseline"), "ALERTS": str(directory / "alerts")}
+        script |= {"VAULT": server.https, "LOKI": server.https, "CACERT": str(authority.ca_file)}
+        service = {"CUSTODES_SOCKET": str(directory / "socket"), "CUSTODES_CONFIG_COPY": str(directory / "copy.json")}
+        with subprocess.Popen([agent, "detect", "--serve", *config], env=service) as resident:
+            try:
+                wait_for("the resident process listens", (directory / "socket").exists, 30)
 
+                def scan(environment: dict[str, str]) -> Run:
+                    before = idle.read_cpu_time(str(resident.pid))
+                    result = run([str(agent), "detect", "--run", *config], environment)
+                    time.sleep(0.05)  # The resident process collects its garbage after it has answered.
+                    if any(word in result.output for word in ("MEDIUM", "HIGH", "CRITICAL")):
+                        raise BenchmarkError(f"the host is not clean: {result.output}")
+                    return replace(result, cpu=result.cpu + (idle.read_cpu_time(str(resident.pid)) - before) / 1e9)
 
-def measure_large_host(directory: Path, agent: Path) -> Iterator[Row]:
-    """Run the scanners on a simulated /proc."""
-    proc = directory / "proc"
-    make_proc(proc)
-    results = [
-        run([host_python(), *ISOLATION_FLAGS, "-c", _LARGE_SCAN_SCRIPT, str(agent), str(proc)]).output.split()
-        for _unused in range(3)
-    ]
-    seconds = statistics.median(float(row[0]) for row in results)
-    findings, blind_spots = tuple(map(int, results[0][1:3])), tuple(map(int, results[0][3:5]))
-    if findings != (0, MANY_LISTENERS) or any(blind_spots):
-        raise BenchmarkError(f"processes and listeners have {findings} findings and {blind_spots} blind spots")
-    yield Row(f"scan of {MANY_PROCESSES} processes and {MANY_LISTENERS} listeners", seconds, "s of CPU", CPU_GOAL)
-
-
-def make_proc(proc: Path) -> None:
-    """Create a simulated /proc of a large host. Every process has some open files, and 2,000 processes listen."""
-    net = proc / "net"
-    net.mkdir(parents=True)
-    head = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"
-    tail = "00000000:0000 {state} 00000000:00000000 00:00000000 00000000     0        0 {inode} 1 0000 100 0 0 10 0\n"
-    listening = [
-        f"{number:4}: 00000000:{10000 + number:04X} " + tail.format(state="0A", inode=500000 + number)
-        for number in range(MANY_LISTENERS)
-    ]
-    (net / "tcp").write_text(head + "".join(listening))
-    for name in ("tcp6", "udp", "udp6"):
-        (net / name).write_text(head)
-    (proc / "stat").write_text("btime 1700000000\n")
-    (proc / "uptime").write_text("100000.00 200000.00\n")
-    ports = proc / "sys" / "net" / "ipv4"
-    ports.mkdir(parents=True)
-    (ports / "ip_local_port_range").write_text("32768\t60999\n")
-    (proc / "self").symlink_to("1")
-    for number in range(MANY_PROCESSES):
-        pid = 1 + number
-        directory = proc / str(pid)
-        (directory / "fd").mkdir(parents=True)
-        (directory / "ns").mkdir()
-        name = f"worker-{number % 50}"
-        # Fields 9 to 21 and 23 to 52 are constant. Field 22 is the start time.
-        stat = f"{pid} ({name}) S 1 {pid} {pid} 0 -1 {'0 ' * 13}{1000 + number}{' 0' * 30}\n"
-        (directory / "stat").write_text(stat)
-        (directory / "comm").write_text(f"{name}\n")
-        (directory / "cmdline").write_bytes(f"/usr/sbin/{name}\0--number\0{number}\0".encode())
-        (directory / "status").write_text(f"Name:\t{name}\nState:\tS\nPid:\t{pid}\nPPid:\t1\nUid:\t0\t0\t0\t0\n")
-        (directory / "mountinfo").write_text("22 1 0:20 / /proc rw,nosuid - proc proc rw\n")
-        (directory / "cgroup").write_text(f"0::/system.slice/{name}.service\n")
-        for link, target in (("exe", f"/usr/sbin/{name}"), ("cwd", "/"), ("root", "/")):
-            (directory / link).symlink_to(target)
-        for kind in ("mnt", "net", "pid"):
-            (directory / "ns" / kind).symlink_to(f"{kind}:[4026531840]")
-        for descriptor in range(6):
-            (directory / "fd" / str(descriptor)).symlink_to(f"/var/log/{name}")
-        if number < MANY_LISTENERS:
-            (directory / "fd" / "6").symlink_to(f"socket:[{500000 + number}]")
+                rounds = []
+                for _number in range(RUNS + 1):
+                    wake(pids[::5])
+                    rounds.append((scan(service), run(["sh", str(SCRIPT)], script), scan({})))
+                status = Path(f"/proc/{resident.pid}/status").read_text()
+            finally:
+                resident.kill()
+    # The first round does not count: it writes the baseline, and the caches of Python and of the kernel are cold.
+    with_resident, theirs, alone = zip(*rounds[1:], strict=True)
+    yield ratio(f"scan of {count} processes vs a shell script", zip(with_resident, theirs, strict=True), WALL_GOAL)
+    script_cpu = sum(one.cpu for one in theirs)
+    yield Row("the same in CPU", sum(one.cpu for one in with_resident) / script_cpu, "x", CPU_GOALS[count])
+    yield Row("the same in CPU, without the resident process", sum(one.cpu for one in alone) / script_cpu, "x")
+    yield Row(
+        "peak memory of the resident process", int(status.partition("VmHWM:")[2].split()[0]) / 1024, "MiB", RSS_GOAL
+    )
 
 
 def enter_namespace() -> None:
-    """If the user may create a PID namespace, run this program again inside a new one, and then exit."""
-    if IN_NAMESPACE_VARIABLE in os.environ:
-        return
-    if os.geteuid() == 0 and subprocess.run([*NAMESPACE, "true"], check=False).returncode == 0:
+    """Run this program again inside new namespaces, and then exit."""
+    if IN_NAMESPACE_VARIABLE not in os.environ:
+        if os.geteuid() != 0 or subprocess.run([*NAMESPACE, "true"], check=False).returncode != 0:
+            note("detect: not measured, because only root can scan a host")
+            sys.exit(0)
         command = [*NAMESPACE, sys.executable, "-m", "benchmarks.detect"]
         sys.exit(subprocess.run(command, env={**os.environ, IN_NAMESPACE_VARIABLE: "1"}, check=False).returncode)
-    note("detect: the results include other processes of this machine, because only root can create a PID namespace")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
 def measure() -> Iterator[Row]:
-    with tempfile.TemporaryDirectory(prefix="custodes-detect-") as name:
-        directory = Path(name)
-        agent = directory / "custodes"
-        agent.write_bytes(zipapp.build(host_python()))
-        agent.chmod(0o755)
-        yield from compare_with_script(directory, agent)
-        yield from measure_large_host(directory, agent)
+    content = zipapp.build(host_python())
+    for path in ("/tmp", "/var/tmp", "/dev/shm", "/usr/local/sbin"):
+        if not Path(__file__).is_relative_to(path):
+            subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", path], check=True)
+    agent = Path("/usr/local/sbin/custodes")
+    agent.write_bytes(content)
+    agent.chmod(0o755)
+    for count in CPU_GOALS:
+        with tempfile.TemporaryDirectory(prefix="custodes-detect-", dir="/var/tmp") as name:
+            yield from compare(Path(name), agent, count)
 
 
 if __name__ == "__main__":

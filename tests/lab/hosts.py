@@ -126,15 +126,23 @@ class Hosts:
         directory: directory for the ssh key.
         names: names of the hosts.
         mounts: maps directories or files on the controller to their read-only mount points on every host.
+        options: further options of `podman run`, such as capabilities and devices.
     """
 
-    def __init__(self, directory: Path, names: Sequence[str], mounts: Mapping[Path, str] | None = None) -> None:
+    def __init__(
+        self,
+        directory: Path,
+        names: Sequence[str],
+        mounts: Mapping[Path, str] | None = None,
+        options: Sequence[str] = (),
+    ) -> None:
         self.directory = directory
         self.key_file = directory / "ssh_key"
         self.gateway = ""
         self.hosts: list[Host] = []
         self._names = names
         self._mounts = dict(mounts or {})
+        self._options = options
         self._run = f"custodes-{secrets.token_hex(3)}"
         self._owner = f"{os.getpid()}.{_started(os.getpid())}"
 
@@ -219,7 +227,7 @@ class Hosts:
         cgroup = [] if Path("/run/systemd/system").exists() else ["--cgroup-parent=/"]
         container = podman(
             *("run", "--detach", "--name", f"{self._run}-{name}", "--label", f"{_LABEL}={self._owner}"),
-            *(*network, *cgroup, *rights, *volumes, image),
+            *(*network, *cgroup, *rights, *self._options, *volumes, image),
         ).strip()
         (container_info,) = json.loads(podman("inspect", container))
         return Host(name, container, container_info["NetworkSettings"]["Networks"][self._run]["IPAddress"])

@@ -19,11 +19,18 @@ from typing import Any
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import THRESHOLD
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import privileges
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.locations import (
+    TEMPORARY_DIRECTORIES,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
+from lab.attacks import ATTACKS
 from lab.situations import SITUATIONS, read_rules
 from tools.checkout import ROOT
 
 LIST = ROOT / "docs" / "reference" / "contents.md"
 DETECTION = ROOT / "docs" / "guides" / "host-detection.md"
+COVERAGE = ROOT / "docs" / "reference" / "host-detection-coverage.md"
 ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 MARKUP = re.compile(r"\b[CVOBIM]\(((?:[^()]|\([^()]*\))*)\)")
@@ -91,6 +98,33 @@ def rules() -> str:
     return "\n".join(rows) + "\n"
 
 
+def places() -> str:
+    """Return the table of the locations that host detection scans."""
+    locations = {f"`{rule}`": text.split() for rule, text in PLACES.items()}
+    locations["`persistence.setuid`, with direct subdirectories"] = list(privileges.SETUID_DIRECTORIES)
+    locations[f"`persistence.setuid`, the first {privileges.MAX_DATA_ENTRIES:,} entries"] = list(
+        privileges.DATA_DIRECTORIES
+    )
+    locations["`process.temporary_executable`"] = list(TEMPORARY_DIRECTORIES)
+    rows = ["| rule | locations |", "| --- | --- |"]
+    rows += [f"| {rule} | {' '.join(f'`{path}`' for path in paths)} |" for rule, paths in locations.items()]
+    return "\n".join(rows) + "\n"
+
+
+def coverage() -> str:
+    """Return the table of the attack variants."""
+    reported = sum(bool(attack.rule) for attack in ATTACKS)
+    rows = [f"Of {len(ATTACKS)} variants, {reported} are reported, and {len(ATTACKS) - reported} are out of scope.", ""]
+    rows += ["| technique | variant | rule | severity |", "| --- | --- | --- | --- |"]
+    for attack in ATTACKS:
+        result = f"Out of scope. {attack.out_of_scope} |"
+        if attack.rule:
+            when = ", after the daily sweep" if attack.scan == "sweep" else ""
+            result = f"`{attack.rule}`{when} | {attack.severity or RULES[attack.rule].severity}"
+        rows.append(f"| {attack.technique} | {attack.variant} | {result} |")
+    return "\n".join(rows) + "\n"
+
+
 def alerts() -> str:
     """Return the table of the tested situations."""
     rows = ["| situation | alert | measured | budget | does not fire when |", "| --- | --- | --- | --- | --- |"]
@@ -116,14 +150,14 @@ def thresholds() -> str:
 
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
-    generators = {table.__name__: table for table in (modules, roles, rules, alerts, thresholds)}
+    generators = {table.__name__: table for table in (modules, roles, rules, places, coverage, alerts, thresholds)}
     generators["options"] = lambda: options(path.parent.name)
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
 
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
-    files = [LIST, DETECTION, ALERTS, *(path / "README.md" for path in sorted((ROOT / "roles").iterdir()))]
+    files = [LIST, DETECTION, COVERAGE, ALERTS, *(path / "README.md" for path in sorted((ROOT / "roles").iterdir()))]
     outdated = [path for path in files if path.read_text() != regenerate(path)]
     for path in outdated:
         if arguments == ["--check"]:

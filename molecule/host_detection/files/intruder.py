@@ -24,6 +24,8 @@ HOSTILE_NAME = "evil\n\x1b[31mred\x1b[0m\u202e"
 """Hostile text for names. If it is not escaped, it injects a log line and changes the terminal color."""
 ESCAPED_NAME = "evil\\x0a\\x1b[31mred"
 PORT = 4545
+MINER = "/var/spool/xmrig"
+"""The name alone would only be a hint."""
 
 TIMER = "/etc/systemd/system/telemetry.timer"
 FILES = {
@@ -40,6 +42,7 @@ DELETED = "/etc/cron.d/nightly-report"
 
 EXPECTED_FINDINGS = [
     ("process.miner_name", "T1496", "xmrig"),
+    ("process.temporary_executable", "T1059", MINER),
     ("process.miner_arguments", "T1496", "backup-agent"),
     ("process.deleted_executable", "T1070.004", "/opt/updater"),
     ("listener.unexpected", "T1571", str(PORT)),
@@ -83,7 +86,7 @@ def plant() -> None:
     original_contents = {path: Path(path).read_text() for path in (*CHANGED, DELETED)}
     pool = ["-o", "stratum+tcp://pool.example.org:3333", "-u", f"wallet{HOSTILE_NAME}"]
     pids = [
-        start(copy_sleep_binary("/opt/xmrig"), "3600"),
+        start(copy_sleep_binary(MINER), "3600"),
         start("/usr/bin/perl", "-e", "sleep 3600", "--", *pool, name="backup-agent"),
         start(copy_sleep_binary("/opt/updater"), "3600"),
         start("/usr/bin/python3", "-m", "http.server", "--bind", "::", "--directory", "/srv", str(PORT)),
@@ -109,7 +112,7 @@ def remove() -> None:
     state = json.loads(STATE_FILE.read_text())
     for pid in state["pids"]:
         os.kill(pid, signal.SIGKILL)
-    for path in (*FILES, "/opt/xmrig"):
+    for path in (*FILES, MINER):
         Path(path).unlink()
     for path, content in state["changed"].items():
         Path(path).write_text(content)

@@ -23,11 +23,12 @@ SECRET_OPTIONS = frozenset(
 """Vault authentication and snapshot store options that are treated as secrets in every section."""
 
 
-def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
+def read_config(path: str, environ: Mapping[str, str], problems: Optional[list[str]] = None) -> dict[str, Any]:
     """Read a configuration file. Replace each ``X_credential: NAME`` with ``X``, set to the credential's value.
 
     Credentials are files in ``$CREDENTIALS_DIRECTORY``, which systemd sets for the service. For a manual run they are
-    in the ``credentials`` directory next to the configuration.
+    in the ``credentials`` directory next to the configuration. If `problems` is given, a list item whose credential
+    is unusable is left out, and the error is appended to `problems`.
 
     Raises:
         ConfigError: a file is missing or damaged, or a configuration with secrets is world-readable.
@@ -49,7 +50,7 @@ def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
             "Then rotate the exposed secret."
         )
     directory = environ.get("CREDENTIALS_DIRECTORY") or os.path.join(os.path.dirname(path), "credentials")
-    resolved: dict[str, Any] = _resolve_credentials(config, directory)
+    resolved: dict[str, Any] = _resolve_credentials(config, directory, problems)
     return resolved
 
 
@@ -60,9 +61,17 @@ def _find_inline_secrets(value: Any) -> set[str]:
     return set().union(*map(_find_inline_secrets, value)) if isinstance(value, list) else set()
 
 
-def _resolve_credentials(value: Any, directory: str) -> Any:
+def _resolve_credentials(value: Any, directory: str, problems: Optional[list[str]]) -> Any:
     if isinstance(value, list):
-        return [_resolve_credentials(item, directory) for item in value]
+        items = []
+        for item in value:
+            try:
+                items.append(_resolve_credentials(item, directory, problems))
+            except ConfigError as error:
+                if problems is None:
+                    raise
+                problems.append(str(error))
+        return items
     if not isinstance(value, dict):
         return value
     resolved = {}
@@ -70,7 +79,7 @@ def _resolve_credentials(value: Any, directory: str) -> Any:
         if name.endswith(CREDENTIAL_SUFFIX):
             resolved[name[: -len(CREDENTIAL_SUFFIX)]] = _read_credential(directory, name, item)
         else:
-            resolved[name] = _resolve_credentials(item, directory)
+            resolved[name] = _resolve_credentials(item, directory, problems)
     return resolved
 
 

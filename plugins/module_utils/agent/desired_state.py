@@ -38,7 +38,7 @@ class DesiredState(NamedTuple):
         interpreter: the Python interpreter for the agent. None keeps the installed agent's interpreter.
         config: content of the command's configuration file.
         credentials: secrets by name.
-        units: content of the systemd units by name: exactly one service and one timer.
+        units: content of the systemd units by name: services, and at least one timer. The first service is verified.
     """
 
     command: str
@@ -50,24 +50,23 @@ class DesiredState(NamedTuple):
 
     @property
     def service(self) -> str:
-        return self._find_unit(".service")
+        return next(name for name in self.units if name.endswith(".service"))
 
     @property
-    def timer(self) -> str:
-        return self._find_unit(".timer")
+    def timers(self) -> list[str]:
+        return [name for name in self.units if name.endswith(".timer")]
 
     @property
     def config_file(self) -> str:
         return f"{CONFIG_DIRECTORY}/{self.command}.json"
 
     def validate(self) -> None:
-        """Raise ServiceError if a name is invalid or the units are not exactly one service and one timer."""
+        """Raise ServiceError if a name is invalid or the units are not services and timers."""
         for name in (self.command, *self.credentials, *self.units):
             if not _NAME.match(name):
                 raise ServiceError(f"{name!r:.100} is not a valid name. Use letters, digits, '_', '.' and '-'.")
-        kinds = sorted(name.rpartition(".")[2] for name in self.units)
-        if kinds != ["service", "timer"]:
-            raise ServiceError("The 'units' option must contain exactly one service and one timer.")
+        if {name.rpartition(".")[2] for name in self.units} != {"service", "timer"}:
+            raise ServiceError("The 'units' option must contain at least one service and one timer, and no other unit.")
         empty = sorted(name for name, value in self.credentials.items() if not str(value).strip())
         if empty:
             raise ServiceError(f"The credential {empty[0]} is empty. Set its value in the credentials option.")
@@ -76,9 +75,6 @@ class DesiredState(NamedTuple):
                 f"Cannot install {', '.join(exposed)}: the unit contains a secret, and every user can read a unit. "
                 "Nothing was changed. Move the secret to the credentials option."
             )
-
-    def _find_unit(self, kind: str) -> str:
-        return next(name for name in self.units if name.endswith(kind))
 
 
 class File(NamedTuple):

@@ -11,10 +11,14 @@ import os
 import sys
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
 from ..errors import ConfigError, CustodesError
+from ..host.files import FileError, new_file, read_regular
+from ..host.untrusted import MAX_BYTES
+from .client import SOCKET_VARIABLE
 from .config import read_config
 from .version import VERSION
 
@@ -24,6 +28,8 @@ if TYPE_CHECKING:
     from ..detection.settings import Settings
 
 CONFIG = "/etc/custodes/detect.json"
+FALLBACK_VARIABLE = "CUSTODES_CONFIG_COPY"
+"""Environment variable with the path at which the service keeps a copy of its last valid configuration."""
 
 OK, FAILED = 0, 1
 FAILING_SEVERITIES = frozenset({"medium", "high", "critical"})
@@ -42,6 +48,10 @@ class Detect:
         mode.add_argument("--run", action="store_true", help="record the findings and send alerts, as the service does")
         mode.add_argument("--last", action="store_true", help="print the report of the last run without a new scan")
         mode.add_argument("--rebaseline", action="store_true", help="accept the current state as the new baseline")
+        mode.add_argument(
+            "--sweep", action="store_true", help="search the whole host; the next scan reports the result"
+        )
+        mode.add_argument("--serve", action="store_true", help="stay in memory, and run the scans of the service")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
         parser.add_argument("--yes", action="store_true", help="skip the confirmation prompt of --rebaseline")
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
@@ -52,16 +62,31 @@ class Detect:
         """Return the options if argv matches the systemd unit's arguments. Skipping argparse saves 10% of a scan."""
         if len(argv) != 4 or list(argv[:3]) != ["detect", "--run", "--config"]:
             return None
-        defaults = {"last": False, "rebaseline": False, "check_config": False, "yes": False, "json": False}
+        defaults = {
+            "last": False,
+            "rebaseline": False,
+            "check_config": False,
+            "sweep": False,
+            "serve": False,
+            "yes": False,
+            "json": False,
+        }
         return SimpleNamespace(command="detect", start=Detect.run, run=True, config=argv[3], **defaults)
 
     @staticmethod
     def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
-        # The process is short-lived and creates little garbage, so garbage collection costs more than it saves.
-        gc.disable()
-        # Sending alerts and validating the configuration both need the credentials, which only root can read.
-        config = read_config(options.config, environ)
+        # A scan is short and creates little garbage, so garbage collection costs more than it saves.
+        if not options.sweep:
+            gc.disable()
+        if options.serve:
+            return _serve(options.config, environ)
+        # The sweep sends nothing, so its service has no credentials.
+        problems: list[str] = []
+        if options.run and environ.get(FALLBACK_VARIABLE):
+            config = _read_config_or_copy(options.config, environ, problems)
+        else:
+            config = read_config(options.config, environ, problems if options.sweep else None)
         try:
             if options.check_config:
                 _load_settings(config)
@@ -71,11 +96,35 @@ class Detect:
                 raise ConfigError("Run this command as root. Other users see only their own processes and files.")
             if options.rebaseline:
                 return _rebaseline(_load_settings(config), options, out)
-            report, code = _load_last_report(config) if options.last else _scan(config, record=options.run)
+            if options.sweep:
+                return _sweep(_load_settings(config), out)
+            report, code = _load_last_report(config) if options.last else _scan(config, problems, record=options.run)
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
         out.write(_format(report, as_json=options.json))
         return code
+
+
+def _read_config_or_copy(path: str, environ: Mapping[str, str], problems: list[str]) -> dict[str, Any]:
+    """Return the usable part of the configuration, or of its copy. A damaged file must not stop the alerts."""
+    copy = environ[FALLBACK_VARIABLE]
+    environ = {"CREDENTIALS_DIRECTORY": os.path.join(os.path.dirname(path), "credentials"), **environ}
+    try:
+        config = read_config(path, environ, problems)
+        with suppress(OSError, FileError):
+            content = read_regular(path, MAX_BYTES)
+            if not os.path.isfile(copy) or read_regular(copy, MAX_BYTES) != content:
+                _load_settings(config)
+                with new_file(copy) as file:
+                    file.write(content)
+    except ConfigError as error:
+        from ..redaction import Redactor  # noqa: PLC0415 - a successful run does not need it
+
+        if not os.path.isfile(copy):
+            raise
+        problems[:] = [f"{Redactor(None).text(str(error))} The scan used the last valid configuration, {copy}."]
+        return read_config(copy, environ, problems)
+    return config
 
 
 def _load_settings(config: Mapping[str, Any]) -> Settings:
@@ -90,24 +139,49 @@ def _load_last_report(config: Mapping[str, Any]) -> tuple[dict[str, Any], int]:
     return job.load_last_report(_load_settings(config)), OK
 
 
-def _scan(config: Mapping[str, Any], *, record: bool) -> tuple[dict[str, Any], int]:
-    now = time.time()
-    # The imports are spread out so that each child process runs while this process imports the next module.
+def _scan(config: Mapping[str, Any], problems: list[str], *, record: bool) -> tuple[dict[str, Any], int]:
+    # The child process for the probes runs while this process imports the other modules.
     from ..detection.scanners import infrastructure  # noqa: PLC0415 - as above
 
-    with infrastructure.start(infrastructure.Options.from_config(config.get("infrastructure")), now) as probes:
-        settings = _load_settings(config)
-        from ..detection import programs  # noqa: PLC0415
+    with infrastructure.start(infrastructure.Options.from_config(config.get("infrastructure")), time.time()) as probes:
+        from ..detection import job  # noqa: PLC0415
 
-        with programs.start(settings) as program_scans:
-            from ..detection import job  # noqa: PLC0415
+        if record:
+            report = job.run(_load_settings(config), VERSION, probes=probes, config_problem=" ".join(problems))
+            return report, FAILED if report["problem"] else OK
+        report = job.preview(_load_settings(config), VERSION, probes=probes)
+        return report, FAILED if _needs_attention(report) else OK
 
-            background = job.Background(probes, program_scans)
-            if record:
-                report = job.run(settings, VERSION, background=background)
-                return report, FAILED if report["problem"] else OK
-            report = job.preview(settings, VERSION, background=background)
-            return report, FAILED if _needs_attention(report) else OK
+
+def _serve(path: str, environ: Mapping[str, str]) -> int:
+    from ..detection import job  # noqa: PLC0415 - as above
+    from ..detection.scanners.idle import IdleProcesses  # noqa: PLC0415
+    from .resident import serve  # noqa: PLC0415
+
+    if not environ.get(SOCKET_VARIABLE) or not environ.get(FALLBACK_VARIABLE):
+        raise ConfigError("Only custodes-resident.service uses --serve. To scan now, run: custodes detect")
+    idle = IdleProcesses()
+
+    def scan() -> tuple[int, str]:
+        problems: list[str] = []
+        config = _read_config_or_copy(path, environ, problems)
+        idle.start_scan(config.get("processes"))
+        report = job.run(_load_settings(config)._replace(idle=idle), VERSION, config_problem=" ".join(problems))
+        return FAILED if report["problem"] else OK, _format(report, as_json=False)
+
+    # After an error, the client repeats the scan and reports the error.
+    with suppress(CustodesError):
+        serve(environ[SOCKET_VARIABLE], path, scan)
+    return OK
+
+
+def _sweep(settings: Settings, out: TextIO) -> int:
+    from ..detection import job  # noqa: PLC0415 - as above
+
+    result = job.run_sweep(settings, time.time())
+    count = len(result.privileged) + len(result.modified) + len(result.pids)
+    out.write("".join(f"{line}\n" for line in (*result.problems, f"Suspects for the next scan to check: {count}.")))
+    return FAILED if result.problems else OK
 
 
 def _needs_attention(report: Mapping[str, Any]) -> bool:

@@ -52,7 +52,7 @@ CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str
 DIRECTORIES = {"state_directory": 0o700, "log_directory": 0o700}
 """Configuration options that specify a directory. Missing directories are created."""
 PURGE_PATTERNS = {
-    "state_directory": ("baseline.json*", "state.json*", LOCK, ".*.partial"),
+    "state_directory": ("baseline.json*", "state.json*", "sweep.json", "config.json", LOCK, ".*.partial"),
     "log_directory": ("alerts.log*", "degraded-mode.log*", ".*.partial"),
 }
 """Files that a purge deletes in these directories. Other files there are kept."""
@@ -117,7 +117,7 @@ class Service:
             self._apply_change(f"credential {name} removed", self._remove, credential_path(name))
         units = self._activate_timer(changed_files)
         report, ran = self._verify_service(units, all_files, changed=bool(self._changes)) if verify else (None, False)
-        return Outcome(self._changes, _build_diffs(changed_files), report, ran, self._warnings)
+        return Outcome(list(dict.fromkeys(self._changes)), _build_diffs(changed_files), report, ran, self._warnings)
 
     def uninstall(self, *, purge: bool = False) -> Outcome:
         """Stop and remove the service. Keep its data unless `purge` is set. Raises ServiceError and FileError."""
@@ -129,8 +129,8 @@ class Service:
         loaded_units = [
             name for name, unit in self._read_unit_properties().items() if unit.get("LoadState") != "not-found"
         ]
-        if self._exists(f"{UNITS_DIRECTORY}/{desired.timer}"):
-            self._apply_change("timer disabled", self._systemctl, "disable", desired.timer)
+        if timers := [name for name in desired.timers if self._exists(f"{UNITS_DIRECTORY}/{name}")]:
+            self._apply_change("timer disabled", self._systemctl, "disable", *timers)
         # Stop the timer first, because it would start the service again.
         for name in sorted(loaded_units, reverse=True):
             self._apply_change(f"{name} stopped", self._systemctl, "stop", name)
@@ -298,26 +298,32 @@ class Service:
         return out
 
     def _read_unit_properties(self) -> dict[str, dict[str, str]]:
-        """Return properties of the service and the timer, by unit name."""
-        names = [self.desired.service, self.desired.timer]
+        """Return properties of the services and the timers, by unit name."""
+        names = list(self.desired.units)
         blocks = self._systemctl("show", f"--property={','.join(_PROPERTIES)}", *names).split("\n\n")
         units = [dict(line.split("=", 1) for line in block.splitlines() if "=" in line) for block in blocks]
         by_name = {unit.get("Id"): unit for unit in units}
         return {name: by_name.get(name, {}) for name in names}
 
     def _activate_timer(self, changed_files: Sequence[File]) -> Units:
-        """Reload systemd if needed, and ensure that the timer is enabled and running."""
-        units, timer = self._read_unit_properties(), self.desired.timer
+        """Reload systemd if needed, and ensure that the timers are enabled and running."""
+        units = self._read_unit_properties()
         changed = {file.description for file in changed_files}
         stale = [name for name in units if units[name].get("NeedDaemonReload") == "yes"]
         if stale or any(description.startswith("unit ") for description in changed):
             self._apply_change("" if changed else "systemd reloaded", self._systemctl, "daemon-reload")
-        if units[timer].get("UnitFileState") != "enabled":
-            self._apply_change("timer enabled", self._systemctl, "enable", timer)
-        if units[timer].get("ActiveState") != "active":
-            self._apply_change("timer started", self._systemctl, "start", timer)
-        elif timer in stale or f"unit {timer}" in changed:
-            self._apply_change("timer restarted", self._systemctl, "restart", timer)
+        for name, unit in units.items():
+            # A resident service would keep its old settings. The first service starts it again.
+            is_resident = name.endswith(".service") and unit.get("ActiveState") == "active"
+            if is_resident and (name in stale or f"unit {name}" in changed):
+                self._apply_change("", self._systemctl, "stop", name)
+        for timer in self.desired.timers:
+            if units[timer].get("UnitFileState") != "enabled":
+                self._apply_change("timer enabled", self._systemctl, "enable", timer)
+            if units[timer].get("ActiveState") != "active":
+                self._apply_change("timer started", self._systemctl, "start", timer)
+            elif timer in stale or f"unit {timer}" in changed:
+                self._apply_change("timer restarted", self._systemctl, "restart", timer)
         return units
 
     def _verify_service(

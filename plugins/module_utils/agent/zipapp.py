@@ -36,7 +36,7 @@ PACKAGE = "custodes"
 MODE = 0o755
 EPOCH = (1980, 1, 1, 0, 0, 0)
 """Earliest time that a zip file can store. The fixed time makes the build reproducible."""
-MAIN = f"from {PACKAGE}.agent.cli import run\n\nrun()\n"
+MAIN = f"from {PACKAGE}.agent.client import delegate\n\ndelegate()\n\nfrom {PACKAGE}.agent.cli import run\n\nrun()\n"
 # zipimport cannot import from a nested archive, so the agent for pods unpacks its code first.
 _POD_MAIN = f"""import sys, tempfile
 

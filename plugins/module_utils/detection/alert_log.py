@@ -16,6 +16,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, Optional
 
+from ..host.directories import open_directory
 from ..host.files import explain, sync_directory
 from ..host.paths import open_or_create_directory, split
 from ..host.untrusted import load_json
@@ -58,6 +59,14 @@ def append_text(path: str, line: str, now: float, max_bytes: int, keep: int) -> 
     text = f"{format_utc(now)} {one_line(line)}\n"
     with _translate_os_errors(path), _open_directory(path) as directory:
         _append(directory, path, text.encode(), max_bytes, keep, sync=False)
+
+
+def read_scan_count(path: str) -> Optional[int]:
+    """Return the number at the end of the text log ("earlier scans: 7"), or None."""
+    with suppress(OSError, ValueError), open_directory(os.path.dirname(path)) as directory:
+        _start, found, count = _read_tail(directory.handle, os.path.basename(path), 64).rpartition(b"earlier scans: ")
+        return int(count) if found else None
+    return None
 
 
 def detect_tampering(path: str, checkpoint: Mapping[str, Any]) -> list[Finding]:

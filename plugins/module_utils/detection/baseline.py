@@ -12,6 +12,7 @@ import re
 import stat
 import time
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from typing import Any, NamedTuple, Optional
 
 from ..host.files import Name, explain, new_file
@@ -25,7 +26,7 @@ from .routes import ANY_UID, is_permitted
 from .rules import RULES
 from .scanners import accounts
 
-VERSION = 1
+VERSION = 2
 MAX_UNREADABLE_BYTES = 2 * 2**20
 MAX_BASELINE_BYTES = 64 * 2**20
 """Maximum number of bytes to read from a baseline file. A baseline of 400 items takes 60 kB."""
@@ -51,14 +52,33 @@ class BaselineDamaged(DetectionError):  # noqa: N818
 
 
 class Baseline(NamedTuple):
-    """The known good items by path, with the hostname and the time (ISO 8601, UTC) when they were recorded."""
+    """The known good items by path, with the hostname and the time (ISO 8601, UTC) when they were recorded.
+
+    `timestamp` is the same time in seconds since the epoch. `listeners` has the values of listeners.get_identity.
+    `packaged` has the paths that belonged to a package, because the database forgets the files of a removed package.
+    """
 
     items: Mapping[str, Item]
     host: str
     written: str
+    timestamp: float = 0
+    listeners: Sequence[str] = ()
+    packaged: Sequence[str] = ()
+
+    def is_older_than(self, reader: Reader, path: str) -> bool:
+        """Return whether the content or the status of a file changed after the baseline was written."""
+        status = reader.get_status(path)
+        return status is not None and status.st_ctime > self.timestamp
 
 
-def write(path: Name, items: Mapping[str, Item], now: float, host: Optional[str] = None) -> Baseline:
+def write(
+    path: Name,
+    items: Mapping[str, Item],
+    now: float,
+    host: Optional[str] = None,
+    listeners: Sequence[str] = (),
+    packaged: Sequence[str] = (),
+) -> Baseline:
     """Replace the baseline, with mode 0600, and return it.
 
     The file is one JSON object with "sha256" and "baseline". The checksum covers the bytes of the value of "baseline",
@@ -71,8 +91,10 @@ def write(path: Name, items: Mapping[str, Item], now: float, host: Optional[str]
     Raises FileError.
     """
     written = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(now))
-    baseline = Baseline(dict(items), os.uname().nodename if host is None else host, written)
-    content = {"version": VERSION, "host": baseline.host, "written": written, "items": baseline.items}
+    baseline = Baseline(
+        dict(items), os.uname().nodename if host is None else host, written, now, sorted(listeners), sorted(packaged)
+    )
+    content = {"version": VERSION, **baseline._asdict()}
     # JSON escapes preserve the lone surrogates that represent bytes outside UTF-8 in a name.
     text = json.dumps(content, ensure_ascii=True, sort_keys=True, separators=(",", ":")).encode()
     with new_file(path) as file:
@@ -94,6 +116,11 @@ def load(path: Name) -> Baseline:
         raise BaselineMissing(f"There is no baseline at {path}. If it existed, find out who removed it.") from error
     except OSError as error:
         raise BaselineDamaged(f"{path} cannot be read: {explain(error)}. {_NEXT_STEP}") from error
+    return _parse(text, os.fspath(path))
+
+
+@lru_cache(maxsize=1)  # A resident process reads the same baseline in every scan.
+def _parse(text: bytes, path: str) -> Baseline:
     parts = _FILE.match(text)
     if parts is None or hashlib.sha256(parts[2]).hexdigest().encode() != parts[1]:
         raise BaselineDamaged(f"{path} was modified or damaged: its checksum does not match. {_NEXT_STEP}")
@@ -104,7 +131,8 @@ def load(path: Name) -> Baseline:
                 f"{path} has format version {content['version']!r:.20}; this agent needs {VERSION}. {_NEXT_STEP}"
             )
         items = {name: _parse_item(fields) for name, fields in content["items"].items()}
-        return Baseline(items, str(content["host"]), str(content["written"]))
+        lists = (list(map(str, content[name])) for name in ("listeners", "packaged"))
+        return Baseline(items, str(content["host"]), str(content["written"]), float(content["timestamp"]), *lists)
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise BaselineDamaged(f"{path} does not contain a valid baseline: {error!r:.80}. {_NEXT_STEP}") from error
 
@@ -181,17 +209,17 @@ def compare(
             users[change.path] = user
         else:
             inventory.add_blind_spot(change.path, "A user has changed too many files; the rest were not compared.")
-    package_by_path = {}
-    if accept_package_changes and changed:
-        from . import packages  # noqa: PLC0415 - most runs find no change
+    findings = []
+    if changed:
+        from .triage import Triage  # noqa: PLC0415 - most runs find no change
 
-        package_by_path = packages.find_owning_packages(reader, changed)
-    findings = [
-        _make_package_finding(change, package_by_path[change.path])
-        if change.path in package_by_path
-        else _make_change_finding(change, reader)
-        for change in changed
-    ]
+        triage = Triage(changed, inventory, reader, old.packaged if old else (), trusts_packages=accept_package_changes)
+        findings = [
+            _make_package_finding(change, package)
+            if (package := triage.find_package(change))
+            else _make_change_finding(change, reader, triage.explain(change))
+            for change in changed
+        ]
     return [finding._replace(user=users[change.path]) for change, finding in zip(changed, findings)] + [
         _make_permanent_finding(path, item, reader)
         for path, item in inventory.items.items()
@@ -233,7 +261,7 @@ def describe_change(change: Change, reader: Reader) -> str:
 
 def _describe_item(path: str, item: Item, reader: Reader) -> str:
     if item.kind == "account":
-        return path.rpartition(":")[2]
+        return path.rpartition(":")[2] + (f" ({item.note})" if item.note else "")
     if item.kind == "link":
         return f"{path} -> {item.note}"
     return f"{path} ({_get_owner_name(item, reader)}, {item.mode:04o})"
@@ -244,8 +272,13 @@ def _get_owner_name(item: Item, reader: Reader) -> str:
     return next(names, str(item.uid))
 
 
-def _make_change_finding(change: Change, reader: Reader) -> Finding:
+def _make_change_finding(change: Change, reader: Reader, explanation: str) -> Finding:
+    """Return the finding. It has low severity if there is an explanation, and then needs no excerpt."""
     is_deleted = change.after is None
+    if explanation:
+        summary = f"{describe_change(change, reader)}. {explanation}"
+        key = _make_key(change.path, change.item, explanation)
+        return create_finding(change.item.rule, change.path, summary, {"differences": change.differences}, key, "low")
     severity = RULES[change.item.rule].deletion_severity if is_deleted else None
     evidence: dict[str, Any] = {"differences": list(change.differences)}
     current = {} if change.after is None else _collect_current_evidence(change.path, change.after, reader)
@@ -256,7 +289,7 @@ def _make_change_finding(change: Change, reader: Reader) -> Finding:
         users = reader.find_users(change.path.rpartition("/")[0])
         is_withheld = change.after is not None and change.after.sha256 and "sha256" not in current["after"]
         mode = before.mode if "sha256" in current.get("after", ()) else 0
-        if is_withheld or not is_permitted(users, before.uid, mode, 0o044):
+        if is_withheld or before.kind == "account" or not is_permitted(users, before.uid, mode, 0o044):
             before = before._replace(sha256="")
         evidence["before"] = _collect_facts(before, reader)
     evidence.update(current)
@@ -297,7 +330,7 @@ def _collect_facts(item: Item, reader: Reader) -> dict[str, Any]:
 
 def _collect_current_evidence(path: str, item: Item, reader: Reader) -> dict[str, Any]:
     """Return the facts and an excerpt. Omit hash and excerpt if a user has linked to a file that they cannot read."""
-    content = reader.read_evidence(path) if item.sha256 else None
+    content = reader.read_evidence(path) if item.sha256 and item.kind != "account" else None
     if content is None:
         return {"after": _collect_facts(item._replace(sha256=""), reader)}
     from . import excerpt  # noqa: PLC0415 - most runs find no change

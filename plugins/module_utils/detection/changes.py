@@ -51,6 +51,10 @@ def _list_changed_attributes(before: Item, after: Item) -> tuple[str, ...]:
         "owner": (before.uid, before.gid) != (after.uid, after.gid),
         "mode": before.mode != after.mode,
     }
+    if before.kind == "account":
+        comparisons["password"], note_attribute = comparisons.pop("content"), "login"
+    elif after.note.startswith("capabilities") or before.note.startswith("capabilities"):
+        note_attribute = "capabilities"
     if before.note != after.note:
         comparisons[note_attribute] = True
     return tuple(name for name, differs in comparisons.items() if differs)

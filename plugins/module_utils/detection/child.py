@@ -9,14 +9,14 @@ import json
 import os
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any, NoReturn, Optional
 
 from ..host.untrusted import load_json
 
 MAX_RESULT_BYTES = 4 * 1024 * 1024
-"""Maximum size of the JSON-encoded result in bytes."""
+"""Maximum size of the JSON-encoded results in bytes."""
 _WRITE_SECONDS = 5
 _EXIT_SECONDS = 5
 
@@ -28,15 +28,14 @@ class Child:
     even if its parent has died.
 
     Args:
-        work: returns a JSON value. Its exceptions are printed to standard error.
+        work: yields JSON values. Its exceptions are printed to standard error.
         timeout: maximum duration in seconds.
 
     Raises OSError if no process can be started. Create a Child only while this process has a single thread.
     """
 
-    def __init__(self, work: Callable[[], Any], timeout: float) -> None:
+    def __init__(self, work: Callable[[], Iterable[Any]], timeout: float) -> None:
         self._deadline = time.monotonic() + timeout
-        self._is_exiting = False
         self._source, write_fd = os.pipe()
         try:
             self._pid: Optional[int] = os.fork()
@@ -54,13 +53,13 @@ class Child:
     def __exit__(self, *_exception: object) -> None:
         self.stop()
 
-    def result(self) -> Any:
-        """Wait for and return the result, or None if the child process failed or timed out. Call this once."""
-        try:
-            return load_json(self._read(), surrogates=True)
-        except ValueError:
-            self.stop()
-            return None
+    def results(self) -> list[Any]:
+        """Wait for the child process, and return the values that it yielded before it ended or timed out."""
+        values = []
+        with suppress(ValueError):
+            for line in self._read().split(b"\n")[:-1]:
+                values.append(load_json(line, surrogates=True))  # noqa: PERF401 - keeps the values before an error
+        return values
 
     def stop(self) -> None:
         """Kill and reap the child process if it still exists.
@@ -73,28 +72,27 @@ class Child:
             with suppress(ProcessLookupError, ChildProcessError):
                 os.kill(pid, signal.SIGKILL)  # safe: the process ID is not reused until waitpid() returns
                 deadline = time.monotonic() + _EXIT_SECONDS
-                while not os.waitpid(pid, 0 if self._is_exiting else os.WNOHANG)[0] and time.monotonic() < deadline:
-                    time.sleep(0.005)
+                while not os.waitpid(pid, os.WNOHANG)[0] and time.monotonic() < deadline:
+                    time.sleep(0.001)
 
     def _read(self) -> bytes:
-        """Return the complete output of the child process (empty if it does not finish in time)."""
+        """Return the output of the child process up to its end, the deadline or the size limit."""
         import select  # noqa: PLC0415 - only needed in some processes that import this module
 
         data = b""
         while len(data) <= MAX_RESULT_BYTES:
-            # This process may have been busy until after the deadline. A child that has begun to write is finished.
-            remaining = max(self._deadline - time.monotonic(), _WRITE_SECONDS if data else 0)
+            # This process may have been busy until after the deadline. A child that has begun a line completes it.
+            remaining = max(self._deadline - time.monotonic(), _WRITE_SECONDS if data[-1:] not in b"\n" else 0)
             if not select.select([self._source], [], [], remaining)[0]:
                 break
             chunk = os.read(self._source, 65536)
             if not chunk:
-                self._is_exiting = True
-                return data
+                break
             data += chunk
-        return b""
+        return data[:MAX_RESULT_BYTES]
 
 
-def _run_child(work: Callable[[], Any], timeout: float, write_fd: int) -> NoReturn:
+def _run_child(work: Callable[[], Iterable[Any]], timeout: float, write_fd: int) -> NoReturn:
     code = 1
     try:
         # Reset the inherited signal handlers, because they may raise exceptions and clean up the parent's resources.
@@ -107,11 +105,15 @@ def _run_child(work: Callable[[], Any], timeout: float, write_fd: int) -> NoRetu
             if handle > 2 and handle != write_fd:
                 with suppress(OSError):
                     os.close(handle)
-        result = json.dumps(work()).encode()
-        # A long result waits for the parent. If the parent has died, the write fails.
-        signal.setitimer(signal.ITIMER_REAL, 0)
-        with os.fdopen(write_fd, "wb") as file:
-            file.write(result)
+        # After an exception, the pipe stays open, so that the parent waits for the traceback.
+        with os.fdopen(write_fd, "wb", closefd=False) as file:
+            for value in work():
+                # A long result waits for the parent. If the parent has died, the write fails.
+                remaining = signal.setitimer(signal.ITIMER_REAL, 0)[0]
+                file.write(json.dumps(value).encode() + b"\n")
+                file.flush()
+                signal.setitimer(signal.ITIMER_REAL, remaining)
+        os.close(write_fd)  # The exit would not close it while an abandoned thread is blocked.
         code = 0
     except Exception:
         import traceback  # noqa: PLC0415 - for bugs only

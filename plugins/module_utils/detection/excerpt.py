@@ -113,6 +113,7 @@ _EXTRACTORS = {
     "persistence.unit": _extract_unit,
     "persistence.authorized_keys": _extract_keys,
     "persistence.ld_preload": _extract_plain,
+    "persistence.library": _extract_plain,
     "persistence.sudoers": _extract_sudoers,
 }
 _COMMAND_RULES = ("schedule.cron", "schedule.at", "schedule.timer", "persistence.unit", "persistence.sudoers")

@@ -28,6 +28,8 @@ class Finding(NamedTuple):
         evidence: JSON values for the investigation. They may differ from run to run (process IDs).
         key: identifies the same finding in the next run. It contains no process ID and no time.
         user: ID of the user who can cause the finding. It counts against the limits of that user.
+        unless_packaged: a path, followed by globs for package names. The finding is harmless if root owns this file,
+            and one of these packages contains it unchanged.
     """
 
     rule: str
@@ -37,6 +39,7 @@ class Finding(NamedTuple):
     evidence: Mapping[str, Any]
     key: tuple[str, ...]
     user: int = 0
+    unless_packaged: Sequence[str] = ()
 
     @property
     def technique(self) -> str:
@@ -69,7 +72,10 @@ class Scan(NamedTuple):
         """Restore a scan from its JSON value."""
         findings, blind_spots = value
         restored = (Finding(*fields) for fields in findings)
-        return cls([finding._replace(key=tuple(finding.key)) for finding in restored], blind_spots)
+        return cls(
+            [one._replace(key=tuple(one.key), unless_packaged=tuple(one.unless_packaged)) for one in restored],
+            blind_spots,
+        )
 
 
 def create_finding(

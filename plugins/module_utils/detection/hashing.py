@@ -1,12 +1,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Hash the start of an open file that may grow while it is read."""
+"""Read the hash and the capabilities of a file that may change while it is read."""
 
 from __future__ import annotations
 
 import hashlib
 import os
+from typing import Union
 
 CHUNK_BYTES = 128 * 2**10
 
@@ -21,3 +22,11 @@ def hash_file(handle: int, size: int, limit: int) -> tuple[str, int]:
             digest.update(data)
             length += len(data)
     return digest.hexdigest(), length
+
+
+def read_capabilities(file: Union[str, int]) -> str:
+    """Return a text with the capabilities of a path or a descriptor, or "". Format reference: capabilities(7)."""
+    try:
+        return f"capabilities {os.getxattr(file, 'security.capability', follow_symlinks=isinstance(file, int)).hex()}"
+    except OSError:
+        return ""

@@ -11,20 +11,24 @@ the scan forever.
 from __future__ import annotations
 
 import errno
+import hashlib
 import os
 import stat
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
+from stat import S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK
 from typing import Any, NamedTuple, Optional, TypeVar
 
 from .budgets import ENTRY_BYTES, Budget, LimitExceededError, TextBudget
 from .findings import one_line
-from .hashing import CHUNK_BYTES, hash_file
-from .routes import OPEN_FLAGS, Resolver, Route, SkippedError, open_parent, read_as
+from .hashing import hash_file, read_capabilities
+from .routes import OPEN_FLAGS, Resolver, Route, SkippedError, open_parent, read_as, read_regular_file
 
 MAX_FILE_BYTES = 4 * 2**20
-"""Maximum bytes of a file to hash. For a longer file the size is recorded as well."""
+"""Maximum bytes of a file to parse or to quote."""
+MAX_HASHED_FILE_BYTES = 32 * 2**20
+"""Maximum bytes of a file to hash. For a longer file, the size and the change time are recorded as well."""
 MAX_HASHED_BYTES = 256 * 2**20
 """Maximum bytes to hash per run for each user, including root, because a user can create many links to a big file."""
 MAX_ENTRIES = 20_000
@@ -34,13 +38,7 @@ MAX_ENTRIES_PER_RUN = 100_000
 MAX_USER_ERRORS = 50
 """Maximum number of blind spots that name a path of a user other than root."""
 
-_KINDS = {
-    stat.S_IFREG: "file",
-    stat.S_IFLNK: "link",
-    stat.S_IFDIR: "folder",  # Existing baselines contain this name.
-    stat.S_IFIFO: "fifo",
-    stat.S_IFSOCK: "socket",
-}
+_KINDS = {S_IFREG: "file", S_IFLNK: "link", S_IFDIR: "folder", S_IFIFO: "fifo", S_IFSOCK: "socket"}
 _NOT_FOUND_ERRNOS = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ESRCH)
 """Error numbers that mean that nothing exists at a path."""
 
@@ -55,7 +53,7 @@ class Item(NamedTuple):
         kind: file, link, folder (a directory), fifo, socket, device or account.
         sha256: hash of the content (for a link, the target's content), or "" if the content is not read.
         uid, gid, mode: for a link, these describe the target if its content is read. The mode has twelve bits.
-        note: target of a link, or size of a file that is too long to hash completely.
+        note: target of a link, capabilities of a file, state of an account, or size of a file that is too long to hash.
     """
 
     rule: str
@@ -121,16 +119,19 @@ class Reader:
     Args:
         root: directory to use as "/". Links are resolved within it.
         skip: directories to skip deliberately; they are not reported as blind spots.
+        since: the time of the baseline. It has recorded the capabilities of all files that are older.
     """
 
-    def __init__(self, root: str = "/", skip: Sequence[str] = ()) -> None:
-        self.root = root.rstrip("/")
+    def __init__(self, root: str = "/", skip: Sequence[str] = (), since: float = 0) -> None:
+        self.root, self.since = root.rstrip("/"), since
         self.text_budget = TextBudget()
         self._resolver = Resolver(self.root, skip, self.text_budget)
         self._skipped_directories = self._resolver.skipped_directories
         self._bytes = Budget(MAX_HASHED_BYTES, MAX_HASHED_BYTES)
         self._entries = Budget(MAX_ENTRIES_PER_RUN, 10 * MAX_ENTRIES_PER_RUN)
         self._user_errors = 0
+        self.change_times: dict[str, float] = {}
+        """The change time of each program in the system directories, in seconds since the epoch."""
         # A resolved path does not show which users' links led to it, so the reader stores that route separately.
         self._entry_routes: dict[Optional[os.DirEntry[str]], Route] = {}
         self._item_routes: dict[str, set[Route]] = {}
@@ -163,6 +164,18 @@ class Reader:
     def is_public(self, path: str) -> bool:
         """Return whether a path is below a directory such as /tmp. Call `find_payer` for its directory first."""
         return path.startswith(tuple(self._resolver.public_directories))
+
+    def is_skipped(self, directory: str) -> bool:
+        """Return whether a resolved path is a skipped directory, or a network or kernel file system."""
+        return directory in self._skipped_directories or f"{directory}/" in self._resolver.kernel_directories
+
+    def get_status(self, path: str) -> Optional[os.stat_result]:
+        """Return the status of a file or link, or None if it is missing or skipped."""
+        directory, _slash, name = path.rpartition("/")
+        with suppress(OSError):
+            real_path = f"{self.resolve_path(directory).rstrip('/')}/{name}"
+            return None if self.is_skipped(real_path) else os.lstat(self.root + real_path)
+        return None
 
     def resolve_trusted_path(self, path: str) -> str:
         """Return the resolved path, or the path itself if it contains a user's link. Raises OSError."""
@@ -267,26 +280,19 @@ class Reader:
 
     def read_bytes(self, path: str, limit: int = MAX_FILE_BYTES) -> bytes:
         """Return at most `limit` bytes from the start of a regular file. Follow links. Raises OSError."""
+        return b"".join(self._read_chunks(path, limit))
+
+    def hash_whole_file(self, path: str, algorithm: str) -> str:
+        """Return the hexadecimal digest of a file, for a comparison with a package. Raises OSError."""
+        digest = hashlib.new(algorithm, usedforsecurity=False)
+        for chunk in self._read_chunks(path, MAX_HASHED_FILE_BYTES if self.find_users(path) else 2**31):
+            digest.update(chunk)
+        return digest.hexdigest()
+
+    def _read_chunks(self, path: str, limit: int) -> Iterator[bytes]:
         real_path, route = self._trace(path)
-        if route.users and real_path.startswith(self._resolver.kernel_directories):
-            return b""
-        parent, name = open_parent(self.root, real_path) if route.users else (None, self.root + real_path)
-        try:
-            # Opening a device can have side effects, so only regular files are opened.
-            if not stat.S_ISREG(os.lstat(name, dir_fd=parent).st_mode):
-                raise OSError(errno.ENOENT, "is not a regular file", path)
-            handle = os.open(name, OPEN_FLAGS, dir_fd=parent)
-        finally:
-            if parent is not None:
-                os.close(parent)
-        try:
-            parts: list[bytes] = []
-            while limit > 0 and (part := os.read(handle, min(CHUNK_BYTES, limit))):
-                parts.append(part)
-                limit -= len(part)
-            return b"".join(parts)
-        finally:
-            os.close(handle)
+        if not (route.users and real_path.startswith(self._resolver.kernel_directories)):
+            yield from read_regular_file(self.root, real_path, route, limit)
 
     def read_evidence(self, path: str) -> Optional[bytes]:
         """Return the start of an item's content, or None if it is unreadable or a user's link would disclose it."""
@@ -345,10 +351,11 @@ class Reader:
             if route.users:
                 parent, name = open_parent(self.root, path)
                 status = os.lstat(name, dir_fd=parent)
-            kind = _KINDS.get(stat.S_IFMT(status.st_mode), "device")
-            if kind == "file" and not (route.users and path.startswith(self._resolver.kernel_directories)):
+            if stat.S_ISREG(status.st_mode) and not (
+                route.users and path.startswith(self._resolver.kernel_directories)
+            ):
                 return self._read_file_item(name, parent, rule, route)
-            target = os.readlink(name, dir_fd=parent) if kind == "link" else ""
+            target = os.readlink(name, dir_fd=parent) if stat.S_ISLNK(status.st_mode) else ""
         finally:
             if parent is not None:
                 os.close(parent)
@@ -362,7 +369,7 @@ class Reader:
             except OSError as error:
                 if error.errno not in _NOT_FOUND_ERRNOS:
                     raise
-        return _make_unhashed_item(rule, kind, status)._replace(note=target)
+        return _make_item(rule, status, note=target)
 
     def _read_file_item(self, name: str, parent: Optional[int], rule: str, route: Route) -> Item:
         handle = os.open(name, OPEN_FLAGS, dir_fd=parent)
@@ -370,15 +377,16 @@ class Reader:
             status = os.fstat(handle)
             # The file may have been replaced since it was checked.
             if not stat.S_ISREG(status.st_mode):
-                return _make_unhashed_item(rule, _KINDS.get(stat.S_IFMT(status.st_mode), "device"), status)
+                return _make_item(rule, status)
             payer = route.payer or status.st_uid
-            digest, length = hash_file(handle, status.st_size, min(MAX_FILE_BYTES, self._bytes.get_rest(payer)))
+            digest, length = hash_file(handle, status.st_size, min(MAX_HASHED_FILE_BYTES, self._bytes.get_rest(payer)))
+            note = read_capabilities(handle) if rule == "persistence.setuid" else ""
         finally:
             os.close(handle)
         self._charge_bytes(payer, length)
-        is_partial = length == MAX_FILE_BYTES < status.st_size
-        note = f"{status.st_size} bytes, the first {MAX_FILE_BYTES} hashed" if is_partial else ""
-        return Item(rule, "file", digest, status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode), note)
+        if length == MAX_HASHED_FILE_BYTES < status.st_size:
+            note += f"{status.st_size} bytes, changed at {status.st_ctime_ns}"
+        return _make_item(rule, status, digest, note)
 
     def _charge_bytes(self, payer: int, length: int) -> None:
         self._bytes.charge(payer, length)
@@ -386,5 +394,6 @@ class Reader:
             raise LimitExceededError(f"There are more than {MAX_HASHED_BYTES} bytes to hash; the rest was not scanned.")
 
 
-def _make_unhashed_item(rule: str, kind: str, status: os.stat_result) -> Item:
-    return Item(rule, kind, "", status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode))
+def _make_item(rule: str, status: os.stat_result, sha256: str = "", note: str = "") -> Item:
+    kind = _KINDS.get(stat.S_IFMT(status.st_mode), "device")
+    return Item(rule, kind, sha256, status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode), note)

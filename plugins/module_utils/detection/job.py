@@ -9,120 +9,29 @@ import os
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
-from typing import Any, NamedTuple, Optional
+from typing import Any, Optional
 
 from ..errors import CustodesError
 from ..host.files import FileError
 from ..host.run_lock import BusyError, locked
 from ..notify import delivery, spool
 from . import alert_log as alerts
-from . import allowlist, baseline, programs
+from . import baseline, programs, sweep
 from .baseline import Baseline, BaselineDamaged, BaselineMissing
 from .changes import Change, diff_items
 from .errors import DetectionError
 from .findings import Finding, Scan, create_finding, one_line
-from .inventory import Inventory, Reader, empty_inventory, merge
+from .host_scan import ScanResult, collect_inventory, list_listeners, scan_host, write_baseline
+from .inventory import Inventory, Reader
 from .programs import run_guarded
 from .rules import SEVERITIES
 from .scan_state import ScanState, format_utc
-from .scanners import infrastructure, persistence, schedules
+from .scanners import integrity
+from .scanners.infrastructure import BackgroundScan
 from .settings import Settings
 
-
-class ScanResult(NamedTuple):
-    """Result of scanning the host.
-
-    Attributes:
-        scans: results by scanner name.
-        inventory: the scanned items, from which a baseline can be written.
-        reader: the reader used for this scan.
-        log_store: one of infrastructure.STATES.
-        baseline: the baseline's state, timestamp and item count, for the report.
-    """
-
-    scans: dict[str, Scan]
-    inventory: Inventory
-    reader: Reader
-    log_store: str
-    baseline: dict[str, Any]
-
-
-class Background(NamedTuple):
-    """Scans that run in child processes. The code that starts them must stop them."""
-
-    probes: infrastructure.BackgroundScan
-    programs: programs.BackgroundScan
-
-
-def scan_host(
-    settings: Settings,
-    scan_state: ScanState,
-    now: float,
-    *,
-    record: bool,
-    root: str = "/",
-    background: Optional[Background] = None,
-) -> ScanResult:
-    """Run all scanners. If `record` is set and the host has no baseline, write one. Change nothing else.
-
-    Start the child processes unless `background` is given. Raises FileError if the baseline cannot be written.
-    """
-    with ExitStack() as stack:
-        if background is None:
-            probes = stack.enter_context(infrastructure.start(settings.infrastructure, now))
-            background = Background(probes, stack.enter_context(programs.start(settings, root)))
-        reader = Reader(root, settings.persistence.skip_directories)
-        inventory = _collect_inventory(reader, settings)
-        old, baseline_findings, report = _load_baseline(settings, scan_state, inventory, now, record=record)
-        accept = settings.accept_package_changes
-        changed = run_guarded(
-            "files", lambda: Scan(baseline.compare(old, inventory, reader, accept_package_changes=accept), [])
-        )
-        scans = {
-            **background.programs.finish(),
-            "allowlist": Scan(settings.expired, []),
-            "baseline": Scan(baseline_findings, []),
-        }
-        # Without a baseline it is unknown whether earlier changes still exist, so their findings stay open.
-        scans["files" if old else "files_without_baseline"] = Scan(
-            changed.findings, [*inventory.blind_spots, *changed.blind_spots]
-        )
-        scans["infrastructure"], store_state = background.probes.finish()
-    filtered_scans = {
-        name: Scan(allowlist.apply(scan.findings, settings.allow), scan.blind_spots) for name, scan in scans.items()
-    }
-    return ScanResult(filtered_scans, inventory, reader, store_state, report)
-
-
-def _collect_inventory(reader: Reader, settings: Settings) -> Inventory:
-    try:
-        return merge(schedules.scan(reader), persistence.scan(reader, settings.persistence))
-    except Exception as error:  # noqa: BLE001 - a bug must not stop the other scanners
-        inventory = empty_inventory()
-        inventory.add_blind_spot("/", f"The file scanner failed because of a bug: {type(error).__name__}: {error}")
-        return inventory
-
-
-def _load_baseline(
-    settings: Settings, scan_state: ScanState, inventory: Inventory, now: float, *, record: bool
-) -> tuple[Optional[Baseline], list[Finding], dict[str, Any]]:
-    """Return the baseline, findings about the baseline itself, and its part of the report."""
-    path = settings.baseline_file
-    state = "compared"
-    try:
-        old = baseline.load(path)
-    except BaselineDamaged as error:
-        return None, [create_finding("baseline.damaged", path, str(error), {}, [])], {"state": "damaged"}
-    except BaselineMissing as error:
-        # A damaged state file means that scans have run before, so a baseline may have existed.
-        if scan_state.scan_count or scan_state.load_error:
-            return None, [create_finding("baseline.missing", path, str(error), {}, [])], {"state": "missing"}
-        if not record:
-            return None, [], {"state": "none"}
-        old, state = baseline.write(path, inventory.items, now), "written"
-    summary = f"A baseline was written at {old.written}. It treats everything on the host at that time as legitimate."
-    finding = create_finding("baseline.written", path, summary, {"items": len(old.items)}, [old.written])
-    return old, [finding], {"state": state, "written": old.written, "items": len(old.items)}
+MAX_GAP_SECONDS = 3600
+"""A host that scanned at least four times as often, and then not for this long, had its timer stopped."""
 
 
 def preview(
@@ -130,12 +39,12 @@ def preview(
     version: str,
     clock: Callable[[], float] = time.time,
     root: str = "/",
-    background: Optional[Background] = None,
+    probes: Optional[BackgroundScan] = None,
 ) -> dict[str, Any]:
-    """Scan now and return the report without recording or sending anything. For `background` see scan_host()."""
+    """Scan now and return the report without recording or sending anything. For `probes` see scan_host()."""
     start_time, now = time.monotonic(), clock()
     scan_state = ScanState.load(settings.state_file)
-    result = scan_host(settings, scan_state, now, record=False, root=root, background=background)
+    result = scan_host(settings, scan_state, now, record=False, root=root, probes=probes)
     scan_state.update(result.scans, now, os.uname().nodename, settings.reminder_seconds)
     report = _build_report(result, scan_state, version, now)
     report["duration"] = time.monotonic() - start_time
@@ -158,22 +67,24 @@ def run(
     version: str,
     clock: Callable[[], float] = time.time,
     root: str = "/",
-    background: Optional[Background] = None,
+    probes: Optional[BackgroundScan] = None,
+    config_problem: str = "",
 ) -> dict[str, Any]:
     """Scan, record the findings, send the alerts and return the report. On success, `problem` is None.
 
-    If the state file cannot be saved, each run still sends the findings to the webhooks, because a full disk must not
-    suppress alerts. These findings are not written to alerts.log, because each run would write them again.
+    If the state cannot be locked or saved, each run still sends the findings to the webhooks, because a full disk must
+    not suppress alerts. These findings are not written to alerts.log, because each run would write them again.
 
     Args:
-        background: see scan_host().
+        probes: see scan_host().
+        config_problem: why the configuration is incomplete or is an earlier copy, or "".
 
     Raises:
         BusyError: another scan is in progress.
         FileError, DetectionError: the scan could not start, or could not write its metrics.
     """
     try:
-        return _run(settings, version, clock, root, background)
+        return _run(settings, version, clock, root, probes, config_problem)
     except BusyError:
         raise
     except CustodesError as error:
@@ -183,14 +94,33 @@ def run(
 
 
 def _run(
-    settings: Settings, version: str, clock: Callable[[], float], root: str, background: Optional[Background]
+    settings: Settings,
+    version: str,
+    clock: Callable[[], float],
+    root: str,
+    probes: Optional[BackgroundScan],
+    config_problem: str,
 ) -> dict[str, Any]:
     start_time, now = time.monotonic(), clock()
-    with locked(settings.state_directory, "scan"):
+    problems = [config_problem] if config_problem else []
+    own = [create_finding("config.invalid", "configuration", problem, {}, []) for problem in problems]
+    with ExitStack() as stack:
+        try:
+            stack.enter_context(locked(settings.state_directory, "scan"))
+        except BusyError:
+            raise
+        except FileError as error:
+            problems.append(str(error))
+            own.append(create_finding("state.unwritable", settings.state_directory, str(error), {}, []))
         scan_state = ScanState.load(settings.state_file)
-        result = scan_host(settings, scan_state, now, record=True, root=root, background=background)
+        saved_count = scan_state.scan_count
+        logged_count = alerts.read_scan_count(os.path.join(settings.log_directory, "degraded-mode.log"))
+        result = scan_host(
+            settings, scan_state, now, record=True, root=root, probes=probes, has_run=logged_count is not None
+        )
+        problems += result.problems
+        result.scans["agent"] = Scan([*own, *_check_continuity(scan_state, logged_count or 0, result)], [])
         log = os.path.join(settings.log_directory, "alerts.log")
-        problems: list[str] = []
         result.scans["log"] = run_guarded(
             "log", lambda: Scan(alerts.detect_tampering(log, scan_state.log_checkpoint), [])
         )
@@ -209,6 +139,7 @@ def _run(
 
         is_saved = _try_save(save, problems)
         _notify(settings, scan_state, log if is_saved else None, result.log_store, report, problems, save)
+        _log_run(settings, report, problems, saved_count)
         report["problem"] = " ".join(problems) or None
         report["duration"] = time.monotonic() - start_time
         scan_state.last_run = report
@@ -217,6 +148,34 @@ def _run(
         report = {**report, "findings": scan_state.list_open_findings()}
         _write_metrics(settings, report, clock())
         return report
+
+
+def _check_continuity(scan_state: ScanState, logged_count: int, result: ScanResult) -> list[Finding]:
+    """Return findings if the state or the baseline is older than in the last scan, or if scans were left out."""
+    findings = []
+    written, previous = result.baseline.get("written"), scan_state.last_run.get("baseline", {}).get("written")
+    summary = ""
+    if scan_state.scan_count < logged_count and not scan_state.load_error:
+        summary = f"The log shows at least {logged_count} scans, but the state has only {scan_state.scan_count}."
+    elif written and previous and written < previous:
+        summary = f"The baseline from {previous} was replaced with an older one from {written}."
+    if summary:
+        findings.append(create_finding("state.rolled_back", "state.json", summary, {}, [summary]))
+    # This clock stops while the host sleeps, and starts at zero after a reboot.
+    boot, uptime = _read_boot_id(), time.monotonic()
+    last_boot, last_uptime, last_gap = scan_state.notes.get("clock", ("", 0, MAX_GAP_SECONDS))
+    gap = uptime - last_uptime if boot == last_boot else last_gap
+    if gap > MAX_GAP_SECONDS >= 4 * last_gap:
+        summary = f"No scan ran for {gap / 60:.0f} minutes, although the host was running."
+        findings.append(create_finding("scan.interrupted", "custodes-detection.timer", summary, {}, [str(uptime)]))
+    scan_state.notes["clock"] = boot, uptime, gap
+    return findings
+
+
+def _read_boot_id() -> str:
+    with suppress(OSError), open("/proc/sys/kernel/random/boot_id", "rb") as file:
+        return file.read().hex()
+    return ""
 
 
 def _try_save(save: Callable[[], None], problems: list[str]) -> bool:
@@ -257,10 +216,16 @@ def _notify(
         except FileError as error:
             if str(error) not in problems:
                 problems.append(str(error))
+
+
+def _log_run(settings: Settings, report: dict[str, Any], problems: list[str], saved_count: int) -> None:
+    """Append a line about this run. Its count of earlier scans reveals a later rollback of the state."""
+    # A host without a baseline has no state to roll back, and its next scan must still be able to write the first one.
+    count = "" if report["baseline"]["state"] == "none" else f"; earlier scans: {saved_count}"
     try:
         alerts.append_text(
             os.path.join(settings.log_directory, "degraded-mode.log"),
-            _format_log_line(report, problems),
+            _format_log_line(report, problems) + count,
             time.time(),
             settings.log_max_bytes,
             settings.log_keep,
@@ -316,21 +281,32 @@ def rebaseline(
     Raises FileError, BusyError, DetectionError.
     """
     with locked(settings.state_directory, "scan"):
-        reader = Reader(root, settings.persistence.skip_directories)
-        inventory = _collect_inventory(reader, settings)
         old = None
         with suppress(BaselineMissing, BaselineDamaged):
             old = baseline.load(settings.baseline_file)
+        with programs.start(settings, root) as running_programs:
+            reader, inventory = collect_inventory(settings, root, old, sweep.load(settings.sweep_file, old).privileged)
+            listeners = list_listeners(running_programs.finish()["listeners"])
         changed = diff_items(old.items, inventory.items) if old else []
         lines = [
             baseline.describe_change(change, reader) for change in changed if not _is_unreadable(change, inventory)
         ]
+        if old:
+            lines += [f"A listener was added: {name}" for name in listeners if name not in old.listeners]
+            modified = sweep.load(settings.sweep_file, old).modified
+            lines += [finding.summary for finding in integrity.scan(reader, old.timestamp, modified).findings]
         lines += [f"Not scanned, so the old baseline applies: {message}" for message in inventory.blind_spots]
     # Release the lock while waiting for the operator's answer, so that scheduled scans can run.
     if not confirm([one_line(line, max_length=4096) for line in lines]):
         return None
     with locked(settings.state_directory, "scan"):
-        return baseline.write(settings.baseline_file, baseline.build_items(old, inventory), now)
+        return write_baseline(settings, reader, baseline.build_items(old, inventory), listeners, now)
+
+
+def run_sweep(settings: Settings, now: float, root: str = "/") -> sweep.Sweep:
+    """Sweep the host, and store the suspects for the next scan. Raises FileError, DetectionError."""
+    reader = Reader(root, settings.persistence.skip_directories)
+    return sweep.run(settings.sweep_file, baseline.load(settings.baseline_file), reader, now)
 
 
 def _is_unreadable(change: Change, inventory: Inventory) -> bool:

@@ -1,171 +1,236 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check whether a changed file matches an installed package (Debian family only), to recognize package updates.
+"""Ask the package database of dpkg or rpm whether a file belongs to a package, and whether it is unchanged.
 
-The check reads dpkg's own files and starts no program: /var/lib/dpkg/info/*.md5sums, the Conffiles section of
-/var/lib/dpkg/status, /var/lib/ucf/hashfile, and the links that deb-systemd-helper records. RPM is not supported,
-because its database cannot be read this way. On RPM hosts, operators must write a new baseline after updates.
-
-The check reduces noise after updates, but it proves nothing, because root can forge these lists. To disable the check,
-set accept_package_changes to false.
-
-Changes of owner or mode and new setuid files are never accepted, because the checksums do not cover owner and mode.
-Deletions are never accepted, because no list names the package of a deleted file. A link is accepted if a package
-contains it, or if a package script created it to enable a unit. A link that a script created is accepted even if an
-administrator has since disabled the unit.
+The answers reduce noise after updates, but they prove nothing, because root can forge the database. Format references:
+deb-md5sums(5), deb-conffiles(5), dpkg-divert(1), ucf(1), and the query format of rpm(8).
 """
 
 from __future__ import annotations
 
-import hashlib
+import fnmatch
 import os
-from collections.abc import Sequence
+import time
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, NamedTuple, Optional
+from typing import Any, NamedTuple
 
-from .inventory import MAX_FILE_BYTES, Item, Reader
-
-if TYPE_CHECKING:
-    from .changes import Change
+from .errors import DetectionError
+from .inventory import Reader
 
 INFO, STATUS = "/var/lib/dpkg/info", "/var/lib/dpkg/status"
-UCF = "/var/lib/ucf/hashfile"
-ENABLED = {
-    "/etc/systemd/system/": "/var/lib/systemd/deb-systemd-helper-enabled/",
-    "/etc/systemd/user/": "/var/lib/systemd/deb-systemd-user-helper-enabled/",
-}
-"""Directories in which deb-systemd-helper(1p) records the links that package scripts created."""
+RPM = "/usr/bin/rpm"
 MAX_DPKG_FILE_BYTES = 64 * 2**20
 """Maximum bytes to read from a dpkg file."""
+MAX_RPM_SECONDS = 20
+MAX_TRANSACTION_SECONDS = 3600
+"""A package manager that holds its lock for longer than this no longer explains any change."""
 
-_NEVER_ACCEPTED_RULES = ("persistence.ld_preload", "persistence.uid0")
-_PACKAGE_PREFIXES = ("/etc/", "/usr/", "/lib", "/bin/", "/sbin/")
-_MERGED_USR_PREFIXES = ("/usr/bin/", "/usr/sbin/", "/usr/lib")
-
-
-class _Candidate(NamedTuple):
-    """A file to look up in the package lists. `link` is the symbolic link that points to the file, or ""."""
-
-    path: str
-    md5: bytes
-    link: str
-
-
-_Lookups = dict[str, list[tuple[str, _Candidate]]]
-"""Each key is a path in dpkg's lists. Each value is a list of (changed path, candidate file) pairs."""
+_RPM_DATABASES = (
+    "/var/lib/rpm/rpmdb.sqlite",
+    "/usr/lib/sysimage/rpm/rpmdb.sqlite",
+    "/var/lib/rpm/Packages",
+    "/usr/lib/sysimage/rpm/Packages.db",
+)
+_LOCKS = ("/var/lib/dpkg/lock", "/var/lib/rpm/.rpm.lock", "/usr/lib/sysimage/rpm/.rpm.lock")
+_RPM_FORMAT = r"[%{FILEDIGESTS}\t%{FILEMODES}\t%{FILECAPS}\t%{=NAME}\t%{FILENAMES}\n]"
+_ALGORITHMS = {32: "md5", 40: "sha1", 64: "sha256", 128: "sha512"}
 
 
-def find_owning_packages(reader: Reader, changes: Sequence[Change]) -> dict[str, str]:
-    """Return the changes that packages made, as a mapping from path to package name.
+class Verdict(NamedTuple):
+    """The database's answer about a path.
 
-    This takes 50 ms on a host with 700 packages, and 5 ms if only files in /etc have changed.
+    Attributes:
+        package: the package that lists the path, or "".
+        is_intact: whether the file has the content that the package lists.
+        grants_privileges: whether any setuid bit or capability of the file comes from the package.
     """
-    lookups: _Lookups = {}
-    for change in changes:
-        candidate = _find_candidate(reader, change)
-        if candidate is not None:
-            for name in _list_dpkg_names(candidate.path):
-                lookups.setdefault(name, []).append((change.path, candidate))
-    package_by_path: dict[str, str] = {}
-    if lookups:
-        _search_conffiles(reader, lookups, package_by_path)
-        _search_checksums(reader, lookups, package_by_path)
-    return package_by_path
+
+    package: str = ""
+    is_intact: bool = False
+    grants_privileges: bool = False
 
 
-def _find_candidate(reader: Reader, change: Change) -> Optional[_Candidate]:
-    """Return the file to look up in the packages, or None if this kind of change is never accepted."""
-    after = change.after
-    if after is None or after.rule in _NEVER_ACCEPTED_RULES or not change.path.startswith(_PACKAGE_PREFIXES):
-        return None
-    added = change.before is None
-    if after.kind == "link" and added:
-        return _hash_candidate(reader, change.path, None)
-    if after.kind != "file" or after.note:
-        return None
-    if added and (after.uid or after.gid or after.mode & 0o7022):
-        return None
-    if not added and change.differences != ("content",):
-        return None
-    return _hash_candidate(reader, change.path, after)
+_Record = tuple[str, str, str, bool]
+"""The name of a file in the database, its digest, its package, and Verdict.grants_privileges."""
 
 
-def _hash_candidate(reader: Reader, path: str, item: Optional[Item]) -> Optional[_Candidate]:
-    """Return the file with its MD5, for a lookup in dpkg's lists. Return None if it no longer matches `item`."""
-    try:
-        real_path = reader.resolve_path(path)
-        content = reader.read_bytes(real_path, MAX_FILE_BYTES)
-    except OSError:
-        return None
-    if item is not None and hashlib.sha256(content).hexdigest() != item.sha256:
-        return None
-    md5 = hashlib.md5(content, usedforsecurity=False).hexdigest().encode()
-    return _Candidate(real_path, md5, "" if item is not None else path)
+class Database:
+    """The package database for one scan. Call this through `reader.run_once`.
+
+    Attributes:
+        kind: "dpkg", "rpm", or "" if the host has neither.
+        previous, answers: the answers of the previous scan, which the caller sets, and those of this scan, as JSON.
+        problems: a message for each query that failed.
+    """
+
+    def __init__(self, reader: Reader) -> None:
+        self._reader = reader
+        self.kind = "dpkg" if self._sign(STATUS) else "rpm" if self._sign(RPM) else ""
+        self._version = "".join(map(self._sign, [STATUS] if self.kind == "dpkg" else _RPM_DATABASES))
+        self.previous: dict[str, list[Any]] = {}
+        self.answers: dict[str, list[Any]] = {}
+        self.problems: list[str] = []
+
+    def look_up(self, paths: Iterable[str]) -> dict[str, Verdict]:
+        """Return the verdict for each resolved path. A query takes about 50 ms, so each file is queried only once."""
+        verdicts, signatures = {}, {}
+        for path in paths:
+            signature = self._sign(path)
+            answer = self.answers.get(path) or self.previous.get(path) or [None]
+            if answer[0] == signature and (answer[1] == self._version or answer[3]):
+                self.answers[path], verdicts[path] = answer, Verdict(*answer[2:])
+            else:
+                signatures[path] = signature
+        try:
+            found = self._query(signatures) if signatures and self.kind else {}
+        except DetectionError as error:
+            self.problems.append(str(error))
+            return {**verdicts, **dict.fromkeys(signatures, Verdict())}
+        for path, signature in signatures.items():
+            verdicts[path] = found.get(path, Verdict())
+            # The answer can change without a new version of the database while the package manager runs.
+            self.answers[path] = [signature, "" if self.is_busy() else self._version, *verdicts[path]]
+        return verdicts
+
+    def confirm(self, exceptions: Iterable[Sequence[str]]) -> dict[tuple[str, ...], str]:
+        """Return the package for each value of Finding.unless_packaged that holds."""
+        paths = {}
+        for exception in exceptions:
+            with suppress(OSError, ValueError):
+                if exception[0].startswith(("/usr/", "/lib", "/bin/", "/sbin/", "/opt/")):
+                    path = self._reader.resolve_path(exception[0])
+                    if not self._reader.find_users(exception[0]) and not self._stat(path).st_mode & 0o022:
+                        paths[tuple(exception)] = path
+        verdicts = self.look_up(set(paths.values()))
+        return {
+            exception: verdicts[path].package
+            for exception, path in paths.items()
+            if (verdicts[path].is_intact or (verdicts[path].package and self.is_busy()))
+            and any(fnmatch.fnmatchcase(verdicts[path].package, pattern) for pattern in exception[1:])
+        }
+
+    def is_busy(self) -> bool:
+        """Return whether the package manager is running. It changes the files before it updates its database."""
+        return self._reader.run_once(_is_busy)
+
+    def read(self, path: str) -> bytes:
+        """Return the content of one of dpkg's files, or b"" if it cannot be read."""
+        try:
+            return self._reader.read_bytes(path, MAX_DPKG_FILE_BYTES)
+        except OSError:
+            return b""
+
+    def _stat(self, path: str) -> os.stat_result:
+        return os.lstat(self._reader.root + path)
+
+    def _sign(self, path: str) -> str:
+        """Return a text that changes with every change of the file, or "" if the file is missing or empty."""
+        with suppress(OSError):
+            if (status := self._stat(path)).st_size:
+                return f"{status.st_ino}:{status.st_size}:{status.st_ctime_ns}"
+        return ""
+
+    def _query(self, paths: Collection[str]) -> dict[str, Verdict]:
+        path_by_name = {name: path for path in paths for name in list_names(path)}
+        verdicts: dict[str, Verdict] = {}
+        remaining = set(paths)
+        records = self._list_dpkg_records(path_by_name) if self.kind == "dpkg" else self._list_rpm_records(path_by_name)
+        # With a diversion or several architectures, more than one package lists a path.
+        for name, digest, package, grants_privileges in records:
+            path = path_by_name[name]
+            if path in remaining:
+                is_intact = False
+                with suppress(OSError, KeyError):
+                    is_intact = self._reader.hash_whole_file(path, _ALGORITHMS[len(digest)]) == digest
+                verdicts[path] = Verdict(package, is_intact, is_intact and grants_privileges)
+                remaining -= {path} if is_intact else set()
+            if not remaining:
+                break
+        return verdicts
+
+    def _list_dpkg_records(self, names: dict[str, str]) -> Iterator[_Record]:
+        diversions = os.fsdecode(self.read("/var/lib/dpkg/diversions")).split("\n")
+        moved = {old: new for old, new in zip(diversions[::3], diversions[1::3]) if new in names}
+        if any(name.startswith("/etc/") for name in names):
+            package = ""
+            for line in os.fsdecode(self.read(STATUS)).split("\n"):
+                if line.startswith("Package: "):
+                    package = line[len("Package: ") :]
+                elif line.startswith(" /etc/") and line.split()[0] in names:
+                    name, digest, *flags = (*line.split(), "")
+                    # The entry of an obsolete file explains that file, but the package does not miss it.
+                    if not any(flags) or self._sign(name):
+                        yield name, digest, package, False
+            for line in os.fsdecode(self.read("/var/lib/ucf/hashfile")).split("\n"):
+                if line[34:] in names:
+                    yield line[34:], line[:32], "ucf", False
+        wanted = {os.fsencode(name[1:]) for name in (*names, *moved)}
+        for unpacked, package in self._list_dpkg_packages():
+            for row in self.read(f"{INFO}/{package}.md5sums").split(b"\n"):
+                if row[34:] in wanted:
+                    listed = os.fsdecode(b"/" + row[34:])
+                    for name in {listed, moved.get(listed, "")} & names.keys():
+                        is_granted = self._is_granted_by_dpkg(names[name], package, unpacked)
+                        yield name, row[:32].decode("ascii", "replace"), package.partition(":")[0], is_granted
+
+    def _list_dpkg_packages(self) -> list[tuple[float, str]]:
+        """Return when each package was unpacked, newest first, because a recent update probably caused the change."""
+        with suppress(OSError), os.scandir(self._reader.root + INFO) as entries:
+            files = (entry for entry in entries if entry.name.endswith(".md5sums"))
+            return sorted(((file.stat().st_ctime, file.name[: -len(".md5sums")]) for file in files), reverse=True)
+        return []
+
+    def _is_granted_by_dpkg(self, path: str, package: str, unpacked: float) -> bool:
+        """Return whether the file has the mode with which it was unpacked, or the package's script sets privileges."""
+        with suppress(OSError):
+            if self._stat(path).st_ctime <= unpacked:
+                return True
+        script = self.read(f"{INFO}/{package}.postinst")
+        sets_privileges = any(
+            command in script for command in (b"setcap ", b"dpkg-statoverride ", b"chmod 2", b"chmod 4")
+        )
+        return sets_privileges and any(os.fsencode(name) in script for name in list_names(path))
+
+    def _list_rpm_records(self, names: dict[str, str]) -> Iterator[_Record]:
+        paths, packages = sorted(names), set()
+        for start in range(0, len(paths), 500):
+            lines = self._run_rpm("--queryformat", r"\t%{NAME}\n", "--file", *paths[start : start + 500])
+            packages |= {line[1:] for line in lines if line.startswith("\t")}
+        for line in self._run_rpm("--queryformat", _RPM_FORMAT, "--", *sorted(packages)) if packages else ():
+            if len(fields := line.split("\t", 4)) == 5 and fields[4] in names:
+                digest, mode, capabilities, package, name = fields
+                yield name, digest, package, bool(int(mode) & 0o6000) or capabilities not in ("", "(none)")
+
+    def _run_rpm(self, *arguments: str) -> list[str]:
+        """Return the lines of a query. The exit code is the number of files that no package owns."""
+        import subprocess  # noqa: PLC0415 - most runs find no change
+
+        command = [RPM, "--root", self._reader.root or "/", "--query", *arguments]
+        try:
+            result = subprocess.run(
+                command, capture_output=True, timeout=MAX_RPM_SECONDS, env={"LC_ALL": "C"}, check=False
+            )
+        except (OSError, subprocess.TimeoutExpired) as error:
+            raise DetectionError(f"Cannot query the package database with {RPM}: {type(error).__name__}.") from error
+        if b"cannot open Packages" in result.stderr:
+            raise DetectionError(f"Cannot query the package database: {os.fsdecode(result.stderr):.200}")
+        return os.fsdecode(result.stdout).split("\n")
 
 
-def _list_dpkg_names(path: str) -> list[str]:
-    """Return the file's names in dpkg's lists, including the name from before the merge of /lib into /usr/lib."""
-    return [path, path[len("/usr") :]] if path.startswith(_MERGED_USR_PREFIXES) else [path]
+def list_names(path: str) -> list[str]:
+    """Return the names of a file in a database, including its name from before the merge of /lib into /usr/lib."""
+    return [path, path[len("/usr") :]] if path.startswith(("/usr/bin/", "/usr/sbin/", "/usr/lib")) else [path]
 
 
-def _search_conffiles(reader: Reader, lookups: _Lookups, package_by_path: dict[str, str]) -> None:
-    """Search Conffiles in the status file: " PATH MD5 [obsolete]". Format reference: deb-conffiles(5)."""
-    names = [name for name in lookups if name.startswith("/etc/")]
-    if not names:
-        return
-    status, ucf = _read(reader, STATUS), _read(reader, UCF)
-    for name in names:
-        for path, candidate in lookups[name]:
-            if candidate.link:
-                continue
-            offset = status.find(b"\n %s %s" % (os.fsencode(name), candidate.md5))
-            if offset >= 0:
-                start = status.rfind(b"\nPackage: ", 0, offset)
-                package = status[start + len(b"\nPackage: ") :].partition(b"\n")[0] if start >= 0 else b"dpkg"
-                package_by_path[path] = os.fsdecode(package)
-            elif b"\n%s  %s\n" % (candidate.md5, os.fsencode(name)) in b"\n" + ucf:
-                package_by_path[path] = "ucf"
-
-
-def _search_checksums(reader: Reader, lookups: _Lookups, package_by_path: dict[str, str]) -> None:
-    """Search the checksum lists: "MD5  PATH", without the leading slash. Format reference: deb-md5sums(5)."""
-    lines: dict[bytes, list[tuple[str, _Candidate]]] = {}
-    for name, candidates in lookups.items():
-        if not name.startswith("/etc/"):
-            for path, candidate in candidates:
-                lines.setdefault(b"%s  %s" % (candidate.md5, os.fsencode(name[1:])), []).append((path, candidate))
-    unmatched_paths = {path for candidates in lines.values() for path, _candidate in candidates}
-    for package in _list_packages_newest_first(reader) if unmatched_paths else ():
-        for line in lines.keys() & _read(reader, f"{INFO}/{package}.md5sums").split(b"\n"):
-            for path, candidate in lines[line]:
-                if not candidate.link or _is_package_link(reader, candidate.link, package):
-                    package_by_path[path] = package.partition(":")[0]
-                    unmatched_paths.discard(path)
-        if not unmatched_paths:
-            return
-
-
-def _list_packages_newest_first(reader: Reader) -> list[str]:
-    """Return the package names, most recently updated first, because a recent update probably caused the change."""
-    packages: list[tuple[int, str]] = []
-    with suppress(OSError), os.scandir(f"{reader.root}{INFO}") as entries:
-        checksum_files = [entry for entry in entries if entry.name.endswith(".md5sums")]
-        packages = [(entry.stat().st_mtime_ns, entry.name[: -len(".md5sums")]) for entry in checksum_files]
-    return [package for _time, package in sorted(packages, reverse=True)]
-
-
-def _is_package_link(reader: Reader, link: str, package: str) -> bool:
-    """Return whether the package contains the link, or one of its scripts created the link to enable a unit."""
-    for directory, record_directory in ENABLED.items():
-        if link.startswith(directory) and os.path.lexists(f"{reader.root}{record_directory}{link[len(directory) :]}"):
-            return True
-    package_files = _read(reader, f"{INFO}/{package}.list").split(b"\n")
-    return any(os.fsencode(name) in package_files for name in _list_dpkg_names(link))
-
-
-def _read(reader: Reader, path: str) -> bytes:
-    try:
-        return reader.read_bytes(path, MAX_DPKG_FILE_BYTES)
-    except OSError:
-        return b""
+def _is_busy(reader: Reader) -> bool:
+    """Return whether a process holds a lock that only root can open. Format reference: proc_locks(5)."""
+    with suppress(OSError, ValueError, IndexError), open(f"{reader.root}/proc/locks", encoding="ascii") as file:
+        inodes = {str(os.lstat(path).st_ino) for lock in _LOCKS if os.path.exists(path := reader.root + lock)}
+        for fields in map(str.split, file):
+            if fields[1:4:2] == ["POSIX", "WRITE"] and fields[5].rpartition(":")[2] in inodes:
+                holder = os.stat(f"{reader.root}/proc/{fields[4]}")
+                if not holder.st_uid and time.time() - holder.st_ctime < MAX_TRANSACTION_SECONDS:
+                    return True
+    return False

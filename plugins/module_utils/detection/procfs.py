@@ -1,10 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read /proc: processes, their programs, open sockets and the processes that own them.
+"""Read /proc: processes, their programs and their open files.
 
-Format references: proc(5), and the kernel's Documentation/filesystems/proc.rst and
-Documentation/networking/proc_net_tcp.rst. If a process exits during the scan, any method may raise
+Format references: proc(5), and the kernel's Documentation/filesystems/proc.rst.
+If a process exits during the scan, any method may raise
 FileNotFoundError or ProcessLookupError, which is normal. PermissionError means that the process could not be read.
 """
 
@@ -14,41 +14,20 @@ import os
 import re
 import time
 from collections.abc import Iterable, Iterator
-from typing import Any, NamedTuple, Union
+from contextlib import suppress
+from itertools import islice
+from typing import Any
 
 from . import commands
-from .budgets import Budget
-from .sockets import Socket, parse_tcp, parse_udp
+from .containers import parse_container
+from .network import Network, read_chunks
 
 _FIRST_READ_BYTES = 64 * 1024
-MAX_USER_SOCKETS = 20_000
-"""Maximum number of listeners and pool connections to keep for each user other than root; each takes 300 bytes."""
-MAX_OPEN_FILES = 500_000
-"""Maximum number of open files to check when searching for the processes that own sockets."""
+MAX_BLOCKED = 5
+"""After this many processes have blocked a read, the scan reads the memory of no process. Each one costs a thread."""
+_MAX_SHELL_FILES = 256
 _KERNEL_THREAD = 0x00200000
 """PF_KTHREAD of include/linux/sched.h."""
-_EPHEMERAL = (32768, 60999)
-
-_ID = r"[0-9a-f]{64}|[0-9a-f]{32}-[0-9]+"
-_CONTAINER = (
-    rf"/(?!\w*-?conmon-)(?:(?P<prefix>[\w.-]*?)-)?(?P<id>{_ID})(?:\.scope)?(?:/|$)"
-    r"|/lxc(?:\.payload)?[./](?P<lxc>[^/]+)"
-    r"|/machine\.slice/(?:systemd-nspawn@(?P<nspawn>[^/]+)\.service|machine-(?!qemu)(?P<machine>[^/]+)\.scope)(?:/|$)"
-)
-
-
-class Owners(NamedTuple):
-    """Processes that own sockets.
-
-    Attributes:
-        pid_by_inode: for each socket inode, the lowest ID among the processes that have the socket open.
-        permission_denied: the open files of some processes cannot be listed.
-        truncated: more than MAX_OPEN_FILES files were open; the rest was not checked.
-    """
-
-    pid_by_inode: dict[int, str]
-    permission_denied: bool
-    truncated: bool
 
 
 class Proc:
@@ -65,9 +44,37 @@ class Proc:
         self._user_names: dict[int, str] | None = None
         self._boot_time: float | None = None
         self._scanner_container: str | None = None
-        self._listeners: dict[str, list[Socket]] = {}
-        self._socket_budget = Budget(MAX_USER_SOCKETS, 0)
-        self._socket_problems: list[str] = []
+        self.network = Network(root)
+        self._pending = ""
+        self._blocked: dict[str, int] = {}
+        self._mounts: bytes | None = None
+        self.reads_no_memory = False
+
+    def copy(self) -> Proc:
+        """Return a new view that avoids the same processes, and shares the cached tables of listeners."""
+        other = Proc(self.root, self._passwd_file)
+        other._blocked, other.reads_no_memory, other.network = self._blocked, self.reads_no_memory, self.network
+        return other
+
+    def get_pending(self) -> str:
+        """Return the ID of the process for which a read is in progress that this process can block, or ""."""
+        return self._pending
+
+    def block(self, pid: str, *, everything: bool = False) -> None:
+        """Avoid the reads that a process can block. After two processes of a user, avoid all processes of that user."""
+        with suppress(OSError, KeyError):
+            self._blocked[pid] = self.read_uid(pid)
+        self.reads_no_memory = everything or len(self._blocked) >= MAX_BLOCKED
+
+    def describe_blocked(self) -> list[str]:
+        """Return a description of each process that has blocked a read."""
+        names = [f"process {pid} of the user {self.get_user_name(uid)}." for pid, uid in self._blocked.items()]
+        return [*names, "too many processes, so no command line was scanned."] if self.reads_no_memory else names
+
+    def _is_blocked(self, pid: str) -> bool:
+        if self.reads_no_memory or pid in self._blocked:
+            return True
+        return len(self._blocked) > 1 and list(self._blocked.values()).count(self.read_uid(pid) or -1) > 1
 
     def pids(self) -> list[str]:
         """Return all process IDs in ascending order. Raises OSError."""
@@ -85,24 +92,105 @@ class Proc:
         """Return the target of a symbolic link in /proc, such as "1/exe" or "1/ns/net"."""
         return os.readlink(f"{self.root}/{name}")
 
-    def read_command(self, pid: str) -> bytes:
-        """Return a process's arguments, each terminated by NUL, up to commands.MAX_READ_BYTES bytes."""
-        fd = os.open(f"{self.root}/{pid}/cmdline", os.O_RDONLY | os.O_CLOEXEC)
+    def read_name(self, pid: str) -> str:
+        """Return the name of a process, which has at most 15 bytes."""
+        return os.fsdecode(self.read(f"{pid}/comm", 64)).rstrip("\n")
+
+    def read_command(self, pid: str, file: str = "cmdline") -> bytes:
+        """Return the arguments or the `environ` of a process, up to commands.MAX_READ_BYTES. Items end with NUL."""
+        if self._is_blocked(pid):
+            return b""
+        fd = os.open(f"{self.root}/{pid}/{file}", os.O_RDONLY | os.O_CLOEXEC)
+        self._pending = pid
         try:
             text = os.read(fd, _FIRST_READ_BYTES)
-            if len(text) < _FIRST_READ_BYTES:
-                return text
-            parts, size = [text], len(text)
-            while size < commands.MAX_READ_BYTES and (chunk := os.read(fd, commands.MAX_READ_BYTES - size)):
-                parts.append(chunk)
-                size += len(chunk)
-            return b"".join(parts)
+            if len(text) == _FIRST_READ_BYTES:
+                while chunk := os.read(fd, commands.MAX_READ_BYTES - len(text)):
+                    text += chunk
+            return text
         finally:
+            self._pending = ""
             os.close(fd)
 
     def read_stat(self, pid: str) -> list[bytes]:
         """Return the fields of /proc/PID/stat after the name: [0] state (field 3), [1] parent, [19] start time."""
-        return self.read(f"{pid}/stat", 2048).rpartition(b")")[2].split()
+        if self._is_blocked(pid):
+            raise BlockingIOError("The read waits while the process executes a program.")
+        self._pending = pid
+        try:
+            return self.read(f"{pid}/stat", 2048).rpartition(b")")[2].split()
+        finally:
+            self._pending = ""
+
+    def stat(self, pid: str, name: str) -> os.stat_result | None:
+        """Return the status of a path below /proc that may lead to a file system of the process `pid`, or None."""
+        try:
+            self._pending = pid
+            return None if self._is_blocked(pid) else os.stat(f"{self.root}/{name}")
+        except OSError:
+            return None
+        finally:
+            self._pending = ""
+
+    def runs_copy_of(self, pid: str, path: str) -> bool:
+        """Return whether the executable of a process, which must be in memory, equals a file of this host."""
+        import filecmp  # noqa: PLC0415 - few hosts have such a process
+
+        status = self.stat(pid, f"1/root{path}")
+        return bool(status and not status.st_uid) and filecmp.cmp(
+            f"{self.root}/{pid}/exe", f"{self.root}/1/root{path}", shallow=False
+        )
+
+    def read_age(self, pid: str) -> float:
+        """Return the seconds since a process started, or infinity if that is unknown."""
+        with suppress(OSError, IndexError):
+            return float(self.read("uptime").split()[0]) - int(self.read_stat(pid)[19]) / os.sysconf("SC_CLK_TCK")
+        return float("inf")
+
+    def read_cpu_seconds(self, pid: str) -> float:
+        """Return the CPU time of all threads of a process."""
+        return sum(map(int, self.read_stat(pid)[11:13])) / os.sysconf("SC_CLK_TCK")
+
+    def find_parent(self, pid: str) -> tuple[str, str]:
+        """Return the ID and the executable of the parent process, or two empty strings."""
+        with suppress(OSError, IndexError):
+            parent = self.read_stat(pid)[1].decode()
+            return parent, self.read_link(f"{parent}/exe")
+        return "", ""
+
+    def list_children(self, pid: str) -> list[str]:
+        """Return the children of a process's main thread."""
+        return b"".join(read_chunks(f"{self.root}/{pid}/task/{pid}/children")).decode().split()
+
+    def is_process(self, pid: str) -> bool:
+        """Return whether an ID belongs to a process, and not to one of its further threads."""
+        with suppress(OSError, KeyError):
+            return int(self._read_status(pid)[b"Tgid"]) == int(pid)
+        return False
+
+    def list_open_files(self, pid: str, descriptors: Iterable[str]) -> Iterator[str]:
+        """Yield the targets of the descriptors that are open, such as "pipe:[123]"."""
+        for fd in descriptors:
+            with suppress(OSError):
+                yield self.read_link(f"{pid}/fd/{fd}")
+
+    def is_network_socket(self, pid: str, fd: str) -> bool:
+        """Return whether a descriptor is a TCP, UDP or SCTP socket, in any network namespace."""
+        path = f"{self.root}/{pid}/fd/{fd}"
+        self._pending = pid
+        try:
+            if not os.readlink(path).startswith("socket:") or self._is_blocked(pid):
+                return False
+            return os.getxattr(path, "system.sockprotoname").startswith((b"TCP", b"UDP", b"MPTCP", b"SCTP"))
+        except OSError:
+            return False
+        finally:
+            self._pending = ""
+
+    def has_network_socket(self, pid: str) -> bool:
+        """Return whether a process has a network socket among its first open files."""
+        with os.scandir(f"{self.root}/{pid}/fd") as entries:
+            return any(self.is_network_socket(pid, entry.name) for entry in islice(entries, _MAX_SHELL_FILES))
 
     def is_kernel_thread(self, pid: str) -> bool:
         """Return whether the kernel marks the process as a kernel thread. No program can set this flag."""
@@ -150,6 +238,10 @@ class Proc:
             name = parse_container(os.fsdecode(self.read(f"{pid}/cgroup")))
         except OSError:
             return ""
+        with suppress(OSError):
+            # Without its own mount namespace, a process runs the host's files, whatever its control group is named.
+            if name and self.read_link(f"{pid}/ns/mnt") == self.read_link("1/ns/mnt"):
+                return ""
         return "" if name == self._scanner_container else name
 
     def get_path_scope(self, pid: str) -> str:
@@ -190,8 +282,7 @@ class Proc:
         return {"ppid": int(fields[1]), "started": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(started))}
 
     def _describe_program(self, pid: str) -> dict[str, Any]:
-        name = os.fsdecode(self.read(f"{pid}/comm", 64)).rstrip("\n")
-        return {"name": name, "command": commands.format_command(self.read_command(pid))}
+        return {"name": self.read_name(pid), "command": commands.format_command(self.read_command(pid))}
 
     def _describe_user_and_container(self, pid: str) -> dict[str, Any]:
         status, container = self._read_status(pid), self.find_container(pid)
@@ -212,141 +303,22 @@ class Proc:
     def list_pid_mounts(self) -> list[tuple[str, str]]:
         """Return the mount point and the source path of each mount that covers a /proc/PID directory."""
         pattern = re.compile(rb"^\S+ \S+ \S+ (\S+) (/proc/\d+)(?:/\S*)? ", re.MULTILINE)
-        mountinfo = b"".join(_read_chunks(f"{self.root}/self/mountinfo"))
-        return [(os.fsdecode(point), os.fsdecode(source)) for source, point in pattern.findall(mountinfo)]
+        return [(os.fsdecode(point), os.fsdecode(source)) for source, point in pattern.findall(self._read_mounts())]
 
-    def ephemeral_ports(self) -> tuple[int, int]:
-        """Return the first and last port of the range from which the kernel assigns ports to clients."""
-        try:
-            first, last = self.read("sys/net/ipv4/ip_local_port_range").split()
-            return int(first), int(last)
-        except (OSError, ValueError):
-            return _EPHEMERAL
+    def is_read_only_fuse_mount(self, path: str) -> bool:
+        """Return whether the path is the mount point of a read-only FUSE file system, as that of an AppImage is."""
+        return bool(re.search(rb" %s ro,.* - fuse" % re.escape(os.fsencode(path)), self._read_mounts()))
 
-    def list_listeners(self) -> tuple[list[Socket], list[str]]:
-        """Return the listening TCP and UDP sockets of this network namespace, and any read errors."""
-        sockets, problems = [], []
-        for protocol in ("tcp", "tcp6", "udp", "udp6"):
-            try:
-                if protocol not in self._listeners:
-                    self._listeners[protocol] = self._read_table(protocol, frozenset(), "net")[0]
-                sockets += self._listeners[protocol]
-            except (OSError, ValueError) as error:
-                problems.append(self._format_read_error(f"net/{protocol}", error))
-        return sockets, problems + self._socket_problems
-
-    def list_connections(self, ports: frozenset[int], directory: str = "net") -> tuple[list[Socket], list[str]]:
-        """Return established or pending TCP connections to the remote `ports`, and any read errors.
-
-        `directory` is "net" for this network namespace, or "PID/net" for the namespace of another process. Reading
-        "net" also caches the listeners.
-        """
-        sockets, problems = [], []
-        for protocol in ("tcp", "tcp6"):
-            try:
-                listeners, connections = self._read_table(protocol, ports, directory)
-            except (OSError, ValueError) as error:
-                problems.append(self._format_read_error(f"{directory}/{protocol}", error))
-                continue
-            sockets += connections
-            if directory == "net":
-                self._listeners[protocol] = listeners
-        return sockets, problems + self._socket_problems
-
-    def _admit_socket(self, socket: Socket) -> bool:
-        if not socket.uid or self._socket_budget.take(socket.uid, 1):
-            return True
-        self._socket_problems = ["A user has too many sockets; the rest were not scanned."]
-        return False
-
-    def may_have_connections(self, directory: str) -> bool:
-        """Return whether a network namespace may have TCP connections. Reads only its counter CurrEstab (RFC 4022)."""
-        try:
-            match = re.search(rb"^Tcp:(?: -?\d+){8} (\d+)", self.read(f"{directory}/snmp"), re.MULTILINE)
-        except OSError:
-            return True
-        return match is None or int(match.group(1)) > 0
-
-    def _read_table(self, protocol: str, ports: frozenset[int], directory: str) -> tuple[list[Socket], list[Socket]]:
-        # Do not read an empty table. The kernel would still walk the connections of all namespaces, which takes
-        # milliseconds.
-        if self._is_table_empty(protocol, directory):
-            return [], []
-        try:
-            chunks = _read_chunks(f"{self.root}/{directory}/{protocol}")
-            if protocol.startswith("udp"):
-                return parse_udp(chunks, self._admit_socket), []
-            return parse_tcp(chunks, ports, self._admit_socket)
-        except FileNotFoundError:
-            # A kernel without IPv6 has no such table.
-            if protocol.endswith("6"):
-                return [], []
-            raise
-
-    def _is_table_empty(self, protocol: str, directory: str) -> bool:
-        suffix = "6" if protocol.endswith("6") else ""
-        try:
-            counts = self.read(f"{directory}/sockstat{suffix}")
-        except OSError:
-            return False
-        return bool(re.search(rb"^%s: inuse 0\b" % protocol.upper().encode(), counts, re.MULTILINE))
-
-    def _format_read_error(self, name: str, error: Union[OSError, ValueError]) -> str:
-        reason = error.strerror if isinstance(error, OSError) else "it is not in the expected format"
-        return f"{self.root}/{name} cannot be read: {reason}."
-
-    def find_socket_owners(self, inodes: Iterable[int]) -> Owners:
-        """Find the processes that have sockets open. Sockets without a process belong to the kernel."""
-        inode_by_link = {f"socket:[{inode}]": inode for inode in inodes if inode}
-        pid_by_inode: dict[int, str] = {}
-        permission_denied, budget = False, MAX_OPEN_FILES
-        for pid in self.pids() if inode_by_link else ():
-            directory = f"{self.root}/{pid}/fd"
-            try:
-                names = os.listdir(directory)
-            except PermissionError:
-                permission_denied = True
-                continue
-            except OSError:
-                continue
-            for name in names[:budget]:
-                try:
-                    inode = inode_by_link.pop(os.readlink(f"{directory}/{name}"), None)
-                except OSError:
-                    continue
-                if inode is not None:
-                    pid_by_inode[inode] = pid
-            budget -= len(names)
-            if not inode_by_link or budget <= 0:
-                break
-        return Owners(pid_by_inode, permission_denied, bool(inode_by_link) and budget <= 0)
-
-
-def parse_container(cgroup: str) -> str:
-    """Return the container in the text of /proc/PID/cgroup, as runtime and short ID or name, or "".
-
-    It recognizes Docker, Podman, containerd and CRI-O (with and without Kubernetes), LXC, systemd-nspawn, and other
-    runtimes whose paths contain an ID of 64 hexadecimal digits. Container monitors and virtual machines count as
-    host processes.
-    """
-    for line in cgroup.splitlines():
-        match = re.search(_CONTAINER, line.split(":", 2)[-1])
-        if not match:
-            continue
-        if match.group("id"):
-            runtime = match.group("prefix") or next(
-                (word for word in ("docker", "kubepods") if word in line), "container"
-            )
-            return f"{runtime} {match.group('id')[:12]}"
-        name = match.group("lxc") or match.group("nspawn") or match.group("machine")
-        return f"{'lxc' if match.group('lxc') else 'machine'} {name}"
-    return ""
+    def _read_mounts(self) -> bytes:
+        if self._mounts is None:
+            self._mounts = b"".join(read_chunks(f"{self.root}/self/mountinfo"))
+        return self._mounts
 
 
 def _read_users(path: str) -> dict[int, str]:
     names: dict[int, str] = {}
     try:
-        lines = b"".join(_read_chunks(path)).splitlines()
+        lines = b"".join(read_chunks(path)).splitlines()
     except OSError:
         return names
     for line in lines:
@@ -354,21 +326,3 @@ def _read_users(path: str) -> dict[int, str]:
         if len(fields) > 2 and fields[2].isdigit():
             names.setdefault(int(fields[2]), os.fsdecode(fields[0]))
     return names
-
-
-def _read_chunks(path: str) -> Iterator[bytes]:
-    """Yield a file in chunks that end on line boundaries."""
-    fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
-    try:
-        rest = b""
-        while chunk := os.read(fd, 65536):
-            complete_lines, newline, after = chunk.rpartition(b"\n")
-            if newline:
-                yield rest + complete_lines + newline
-                rest = after
-            else:
-                rest += chunk
-        if rest:
-            yield rest
-    finally:
-        os.close(fd)

@@ -9,10 +9,11 @@ import errno
 import os
 import re
 import stat
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from .budgets import LimitExceededError, TextBudget
+from .hashing import CHUNK_BYTES
 
 MAX_SYMLINKS = 40
 """Maximum number of symbolic links in one path, as in Linux (path_resolution(7))."""
@@ -173,6 +174,25 @@ def open_parent(root: str, real_path: str, linkers: Iterable[int] = ()) -> tuple
         os.close(handle)
         raise
     return handle, name or "."
+
+
+def read_regular_file(root: str, real_path: str, route: Route, limit: int) -> Iterator[bytes]:
+    """Yield at most `limit` bytes of a regular file in chunks. Raises OSError."""
+    parent, name = open_parent(root, real_path) if route.users else (None, root + real_path)
+    try:
+        # Opening a device can have side effects, so only regular files are opened.
+        if not stat.S_ISREG(os.lstat(name, dir_fd=parent).st_mode):
+            raise OSError(errno.ENOENT, "is not a regular file", real_path)
+        handle = os.open(name, OPEN_FLAGS, dir_fd=parent)
+    finally:
+        if parent is not None:
+            os.close(parent)
+    try:
+        while limit > 0 and (part := os.read(handle, min(CHUNK_BYTES, limit))):
+            yield part
+            limit -= len(part)
+    finally:
+        os.close(handle)
 
 
 def read_as(root: str, real_path: str, route: Route, limit: int) -> bytes:

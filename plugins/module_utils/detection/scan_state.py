@@ -85,6 +85,7 @@ class ScanState:
         last_run: report of the last run.
         log_checkpoint: result of alert_log.append, for alert_log.detect_tampering.
         scan_count: number of scans so far.
+        notes: JSON values that the scanners keep for the next run, by scanner name.
         load_error: why the state file was invalid, or "". If set, update() reports it and save() backs up the file.
     """
 
@@ -95,6 +96,7 @@ class ScanState:
         self.last_run: dict[str, Any] = {}
         self.log_checkpoint: dict[str, Any] = {}
         self.scan_count = 0
+        self.notes: dict[str, Any] = {}
         self.load_error = load_error
 
     @classmethod
@@ -130,7 +132,7 @@ class ScanState:
             raise ValueError(f"format {content['format']}, this version needs {FORMAT_VERSION}")
         scan_state = cls()
         scan_state.open_findings = {name: _parse_open_finding(row) for name, row in content["episodes"].items()}
-        scan_state.scan_count = content["scans"]
+        scan_state.scan_count, scan_state.notes = content["scans"], content.get("notes", {})
         scan_state.pending, scan_state.log_checkpoint = content["pending"], content["log"]
         scan_state.delivery, scan_state.last_run = content["delivery"], content["last_run"]
         return scan_state
@@ -205,6 +207,7 @@ class ScanState:
         header = {
             "format": FORMAT_VERSION,
             "scans": self.scan_count,
+            "notes": self.notes,
             "delivery": self.delivery,
             "last_run": self.last_run,
             "log": self.log_checkpoint,
@@ -364,7 +367,9 @@ def _encode_json(value: Any) -> bytes:
 
 def _parse_open_finding(row: Mapping[str, Any]) -> OpenFinding:
     finding = row["finding"]
-    return OpenFinding(**{**row, "finding": Finding(**{**finding, "key": tuple(finding["key"])})})
+    return OpenFinding(
+        **{**row, "finding": Finding(**{**finding, "key": tuple(finding["key"]), "unless_packaged": ()})}
+    )
 
 
 def _back_up_damaged_file(path: str) -> None:

@@ -16,6 +16,7 @@ from ..notify import delivery
 from . import allowlist
 from .findings import Finding
 from .scanners import infrastructure, listeners, persistence, processes
+from .scanners.idle import IdleProcesses
 
 _OPTIONS: dict[str, Any] = {
     "state_directory": (str, "/var/lib/custodes/detection"),
@@ -43,9 +44,10 @@ class Settings(NamedTuple):
         metrics_file: output file for node_exporter's textfile collector; None disables it.
         reminder_seconds: seconds after which an open finding is reported again.
         log_max_bytes, log_keep: size at which a log is rotated, and number of rotated files to keep.
-        accept_package_changes: whether to accept changes that match an installed Debian package.
+        accept_package_changes: whether to accept changes that match an installed package.
         allow: entries of the general allowlist that apply today.
         expired: a finding for each expired allowlist entry.
+        idle: the memory of a resident process, which starts no child processes. Not part of the configuration.
     """
 
     state_directory: str
@@ -62,6 +64,7 @@ class Settings(NamedTuple):
     persistence: persistence.Options
     infrastructure: infrastructure.Options
     delivery: delivery.Options
+    idle: Optional[IdleProcesses] = None
 
     @property
     def baseline_file(self) -> str:
@@ -72,6 +75,11 @@ class Settings(NamedTuple):
     def state_file(self) -> str:
         """Path of the state that is kept between runs."""
         return os.path.join(self.state_directory, "state.json")
+
+    @property
+    def sweep_file(self) -> str:
+        """Path of the result of the daily sweep."""
+        return os.path.join(self.state_directory, "sweep.json")
 
     @classmethod
     def from_config(cls, config: Mapping[str, Any], now: float, version: str = "") -> Settings:

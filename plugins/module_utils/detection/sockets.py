@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Parse tcp, tcp6, udp and udp6 in /proc/net. Format reference: the kernel's proc_net_tcp.rst.
+"""Parse the tables tcp, udp, raw and packet in /proc/net. Format reference: the kernel's proc_net_tcp.rst.
 
 A table may have 100,000 lines with only a few relevant ones, so a single regular expression selects the lines.
 """
@@ -24,7 +24,7 @@ class Socket(NamedTuple):
     """One line of a table.
 
     Attributes:
-        protocol: "tcp" or "udp".
+        protocol: "tcp", "udp", "raw" or "packet". For the last two, `port` is the number of the protocol.
         address, peer: 4 or 16 bytes in network order. An IPv4 address in IPv6 notation has 4 bytes.
         port, peer_port: local and remote port numbers.
         uid: user ID of the process that opened the socket, or UNKNOWN_UID.
@@ -72,9 +72,16 @@ def parse_tcp(
     return [listener for group in listeners.values() for listener in group], connections
 
 
-def parse_udp(chunks: Iterable[bytes], admit: Callable[[Socket], bool] = bool) -> list[Socket]:
-    """Return the bound sockets that accept packets from any sender."""
-    return [socket for chunk in chunks for socket in _parse_matching_lines(chunk, _UNCONNECTED, "udp") if admit(socket)]
+def parse_udp(chunks: Iterable[bytes], admit: Callable[[Socket], bool] = bool, protocol: str = "udp") -> list[Socket]:
+    """Return the bound sockets that accept packets from any sender. The table of raw sockets has the same format."""
+    return [sock for chunk in chunks for sock in _parse_matching_lines(chunk, _UNCONNECTED, protocol) if admit(sock)]
+
+
+def parse_packet(chunks: Iterable[bytes], admit: Callable[[Socket], bool] = bool) -> list[Socket]:
+    """Return the packet sockets. The columns are sk, RefCnt, Type, Proto, Iface, R, Rmem, User and Inode."""
+    rows = (line.split() for chunk in chunks for line in chunk.splitlines() if not line.startswith(b"sk"))
+    sockets = (Socket("packet", bytes(4), int(row[3], 16), bytes(4), 0, int(row[7]), int(row[8])) for row in rows)
+    return list(filter(admit, sockets))
 
 
 def _parse_matching_lines(chunk: bytes, pattern: re.Pattern[bytes], protocol: str) -> Iterator[Socket]:

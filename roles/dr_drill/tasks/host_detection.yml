@@ -18,7 +18,8 @@
       ansible.builtin.tempfile:
         state: directory
         path: "{{ dr_drill_host_detection_directory }}"
-        prefix: "{{ __dr_drill_miner_marker }}-"
+        # The name of a miner alone is only a hint. The hidden directory is a second sign.
+        prefix: ".{{ __dr_drill_miner_marker }}-"
       register: __dr_drill_miner_directory
 
     - name: Copy /bin/sleep to a file that is named like a crypto miner

@@ -7,7 +7,7 @@ host_detection_purge: false
 host_detection_processes: {}
 host_detection_listeners: {}
 host_detection_persistence: {}
-# If a changed file matches its dpkg checksum, lower the severity of the finding to "info".
+# If a changed file matches its checksum in dpkg or rpm, lower the severity of the finding to "info".
 host_detection_accept_package_changes: true
 # Findings to ignore: [{rule: "process.*", subject: "/opt/x*", reason: "…", expires: "2027-01-01"}]
 host_detection_allow: []
@@ -24,12 +24,16 @@ host_detection_credentials: {}
 host_detection_reminder_hours: 24
 
 host_detection_on_calendar: "*:0/5"
+# Schedule of the sweep, which reads all packaged files. It starts up to an hour later, and must run at least every three days.
+host_detection_sweep_on_calendar: "03:00"
 # Maximum random delay before each run, so that the hosts do not all contact the log store simultaneously.
 host_detection_randomized_delay: 30s
 # If a run exceeds this time limit, systemd stops the run and marks it as failed.
 host_detection_timeout: 2min
 # The kernel kills a run that exceeds this memory limit.
 host_detection_memory_max: 128M
+# Keep the scanner in memory between scans. This takes up to 30 MiB permanently, and halves the CPU time of a scan.
+host_detection_resident: true
 # Run the agent to verify each change.
 host_detection_verify: true
 

@@ -25,7 +25,7 @@ argument_specs:
         default: {}
       host_detection_listeners:
         description: >-
-          Ports that are allowed to be open. The keys are C(allowed), C(defaults) (whether to allow the built-in ports)
+          Ports that are allowed to be open. The keys are C(allowed), C(defaults) (whether to accept well-known packaged servers)
           and C(udp_ephemeral). C(allowed) is a list of entries with C(port), C(protocol), C(address), C(user),
           C(program), C(reason) and C(expires).
         type: dict
@@ -85,6 +85,10 @@ argument_specs:
         description: Schedule, in systemd C(OnCalendar) format. The alert rules expect a run every five minutes.
         type: str
         default: "*:0/5"
+      host_detection_sweep_on_calendar:
+        description: Schedule of the sweep, in systemd C(OnCalendar) format. The sweep must run at least every three days.
+        type: str
+        default: "03:00"
       host_detection_randomized_delay:
         description: Maximum random delay before each run. Sets the systemd option C(RandomizedDelaySec).
         type: str
@@ -97,6 +101,10 @@ argument_specs:
         description: Memory limit for each run. Sets the systemd option C(MemoryMax).
         type: str
         default: 128M
+      host_detection_resident:
+        description: Whether to keep the scanner in memory between scans. This takes up to 30 MiB, and halves the CPU time of a scan.
+        type: bool
+        default: true
       host_detection_verify:
         description: Whether to run the agent to verify each change. If the run fails, the play fails.
         type: bool

@@ -10,6 +10,9 @@
     units:
       custodes-detection.service: "{{ lookup('ansible.builtin.template', 'custodes-detection.service') }}"
       custodes-detection.timer: "{{ lookup('ansible.builtin.template', 'custodes-detection.timer') }}"
+      custodes-resident.service: "{{ lookup('ansible.builtin.template', 'custodes-resident.service') }}"
+      custodes-sweep.service: "{{ lookup('ansible.builtin.template', 'custodes-sweep.service') }}"
+      custodes-sweep.timer: "{{ lookup('ansible.builtin.template', 'custodes-sweep.timer') }}"
     verify: "{{ host_detection_verify }}"
     state: "{{ host_detection_state }}"
     purge: "{{ host_detection_purge }}"

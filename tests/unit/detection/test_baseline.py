@@ -52,7 +52,7 @@ def path(tmp_path: Path) -> Path:
 
 def test_baseline_is_loaded_as_written(path: Path) -> None:
     written = write(path, ITEMS, NOW, "web1")
-    assert load(path) == written == Baseline(ITEMS, "web1", "2026-11-25T06:00:00Z")
+    assert load(path) == written == Baseline(ITEMS, "web1", "2026-11-25T06:00:00Z", NOW, [], [])
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
     assert json.loads(path.read_bytes())["baseline"]["version"] == baseline.VERSION
     assert write(path, {}, NOW).host == os.uname().nodename
@@ -71,7 +71,7 @@ def test_any_content_is_loaded_as_written(
 ) -> None:
     path = tmp_path_factory.getbasetemp() / "any.json"
     write(path, content, NOW, host)
-    assert load(path) == Baseline(content, host, "2026-11-25T06:00:00Z")
+    assert load(path) == Baseline(content, host, "2026-11-25T06:00:00Z", NOW, [], [])
 
 
 @pytest.mark.slow
@@ -123,7 +123,7 @@ def test_invalid_content_is_damaged_even_with_a_valid_checksum(path: Path, conte
 
 def test_unsupported_format_version_is_reported(path: Path) -> None:
     write_with_checksum(path, {"version": 99})
-    with pytest.raises(BaselineDamaged, match="has format version 99; this agent needs 1"):
+    with pytest.raises(BaselineDamaged, match="has format version 99; this agent needs 2"):
         load(path)
 
 
@@ -333,7 +333,7 @@ def test_permanent_finding_keeps_its_fingerprint_after_a_new_baseline(tree: Tree
     host = Host(tree)
     tree.file("/etc/ld.so.preload", "/lib/evil.so\n")
     tree.file("/etc/passwd", "root:x:0:0::/root:/bin/sh\ntoor:x:0:0::/root:/bin/sh\n")
-    before = [finding.fingerprint for finding in host.findings()]
+    before = [finding.fingerprint for finding in host.findings() if finding.rule.startswith("persistence.")]
     host.record_baseline()
     assert sorted(finding.fingerprint for finding in host.findings()) == sorted(before)
     assert len(before) == 2
@@ -359,6 +359,7 @@ def test_second_account_with_uid_0_is_reported_in_the_first_run(tree: Tree) -> N
 def test_change_by_a_package_is_accepted_in_every_run_if_configured(host: Host) -> None:
     path = "/usr/lib/systemd/system/ssh.service"
     host.tree.file(path, "new")
+    host.tree.file("/var/lib/dpkg/status", "Package: openssh-server\n")
     write_md5sums(host.tree, "openssh-server", {path: "new"})
     for _run in range(2):
         (finding,) = host.findings(accept=True)

@@ -9,6 +9,7 @@ import fcntl
 import os
 import signal
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -27,16 +28,16 @@ def has_exited(pid: int) -> bool:
 
 
 def test_result_is_returned_even_if_it_is_long() -> None:
-    with Child(lambda: {"a": [1, "é" * 200_000]}, 10) as child:
+    with Child(lambda: [{"a": [1, "é" * 200_000]}], 10) as child:
         pid = child._pid
-        assert child.result() == {"a": [1, "é" * 200_000]}
+        assert child.results() == [{"a": [1, "é" * 200_000]}]
     assert pid is not None
     assert has_exited(pid)
 
 
 def test_runs_in_parallel_with_its_parent() -> None:
-    with Child(os.getpid, 10) as child:
-        assert child.result() not in (None, os.getpid())
+    with Child(lambda: [os.getpid()], 10) as child:
+        assert child.results() not in ([], [os.getpid()])
 
 
 def fail() -> Any:
@@ -45,23 +46,23 @@ def fail() -> Any:
 
 def test_bug_in_the_function_prints_a_traceback_and_gives_no_result(capfd: pytest.CaptureFixture[str]) -> None:
     with Child(fail, 10) as child:
-        assert child.result() is None
+        assert child.results() == []
     assert "ValueError: a bug" in capfd.readouterr().err
 
 
 @pytest.mark.parametrize(
-    "work", [lambda: os.kill(os.getpid(), signal.SIGKILL), lambda: os._exit(0), lambda: b"no JSON"]
+    "work", [lambda: os.kill(os.getpid(), signal.SIGKILL), lambda: os._exit(0), lambda: [b"no JSON"]]
 )
 def test_child_that_dies_has_no_result(work: Any) -> None:
     with Child(work, 10) as child:
-        assert child.result() is None
+        assert child.results() == []
 
 
 def test_child_is_killed_at_its_deadline() -> None:
     started = time.monotonic()
     with Child(lambda: time.sleep(60), 0.2) as child:
         pid = child._pid
-        assert child.result() is None
+        assert child.results() == []
     assert time.monotonic() - started < 30, "the child was not killed"
     assert pid is not None
     assert has_exited(pid)
@@ -111,7 +112,7 @@ def test_signal_handler_of_the_parent_does_not_run_in_the_child(tmp_path: Path) 
         with start_busy_child(tmp_path / "started") as child:
             assert child._pid is not None
             os.kill(child._pid, signal.SIGTERM)
-            assert child.result() is None
+            assert child.results() == []
     finally:
         signal.signal(signal.SIGTERM, before)
     assert not (tmp_path / "cleaned").exists()
@@ -129,22 +130,31 @@ def test_child_holds_no_lock_of_its_parent(tmp_path: Path) -> None:
 def test_buffers_of_the_parent_are_not_written_twice(tmp_path: Path) -> None:
     with (tmp_path / "file").open("w") as file:
         file.write("once")
-        with Child(lambda: 1, 10) as child:
-            assert child.result() == 1
+        with Child(lambda: [1], 10) as child:
+            assert child.results() == [1]
     assert (tmp_path / "file").read_text() == "once"
 
 
 def test_parent_that_ignores_sigchld_works() -> None:
     before = signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     try:
-        with Child(lambda: 7, 10) as child:
-            assert child.result() == 7
+        with Child(lambda: [7], 10) as child:
+            assert child.results() == [7]
     finally:
         signal.signal(signal.SIGCHLD, before)
 
 
 def test_no_file_remains_open() -> None:
     before = len(list(Path("/proc/self/fd").iterdir()))
-    with Child(lambda: 7, 10) as child:
-        child.result()
+    with Child(lambda: [7], 10) as child:
+        child.results()
     assert len(list(Path("/proc/self/fd").iterdir())) == before
+
+
+def test_child_that_is_killed_keeps_its_earlier_results() -> None:
+    def work() -> Iterator[str]:
+        yield "processes"
+        os.kill(os.getpid(), signal.SIGKILL)
+
+    with Child(work, 10) as child:
+        assert child.results() == ["processes"]

@@ -8,19 +8,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.listeners import DEFAULTS
-
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "guides" / "host-detection.md"
-
-
-def test_built_in_ports_are_documented() -> None:
-    text = " ".join(PAGE.read_text().split())
-    match = re.search(r"removes the built-in entries: TCP ([0-9, ]+); UDP ([0-9, ]+)\.", text)
-    assert match
-    for protocol, ports in zip(("tcp", "udp"), match.groups()):
-        assert [int(port) for port in ports.split(",")] == [
-            port for entry_protocol, port, _reason in DEFAULTS if entry_protocol == protocol
-        ]
 
 
 def test_every_internal_link_has_a_target() -> None:

@@ -225,12 +225,14 @@ def test_unwritable_state_does_not_prevent_sending(tmp_path: Path, monkeypatch: 
     assert host.read_logged_events().count(("new", "schedule.cron")) == 1
 
 
-def test_run_that_cannot_start_writes_metrics(host: Host) -> None:
+def test_run_without_its_lock_scans_and_reports_the_problem(host: Host) -> None:
     host.run()
     (host.state / "run.lock").unlink()
     (host.state / "run.lock").mkdir()
-    with pytest.raises(FileError, match=r"run\.lock"):
-        host.run()
+    (host.root / "etc/cron.d/intruder").write_text("@reboot root x\n")
+    report = host.run()
+    assert {"state.unwritable", "schedule.cron"} <= get_rules(report)
+    assert "run.lock" in report["problem"]
     assert "host_detection_last_run_success 0" in host.metrics.read_text()
 
 

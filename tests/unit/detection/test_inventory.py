@@ -92,9 +92,9 @@ def test_huge_file_is_recorded_with_a_prefix_hash_and_its_size(tree: Tree) -> No
     with tree.file("/etc/x").open("r+b") as file:
         file.truncate(2**40)
     item = scan_file(tree, "/etc/x")
-    assert item.sha256 == hash_content(bytes(inventory.MAX_FILE_BYTES))
-    assert item.note == f"{2**40} bytes, the first {inventory.MAX_FILE_BYTES} hashed"
-    tree.file("/etc/y", bytes(inventory.MAX_FILE_BYTES))
+    assert item.sha256 == hash_content(bytes(inventory.MAX_HASHED_FILE_BYTES))
+    assert item.note == f"{2**40} bytes, changed at {tree.real_path('/etc/x').stat().st_ctime_ns}"
+    tree.file("/etc/y", bytes(inventory.MAX_HASHED_FILE_BYTES))
     assert scan_file(tree, "/etc/y").note == ""
 
 
@@ -112,7 +112,7 @@ def test_hashed_bytes_per_run_are_limited(tree: Tree, monkeypatch: pytest.Monkey
 def test_growing_file_is_read_up_to_a_limit(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     tree.file("/etc/x", b"x")
     monkeypatch.setattr(os, "read", lambda _handle, size: b"y" * size)
-    assert scan_file(tree, "/etc/x").sha256 == hash_content(b"y" * inventory.MAX_FILE_BYTES)
+    assert scan_file(tree, "/etc/x").sha256 == hash_content(b"y" * inventory.MAX_HASHED_FILE_BYTES)
 
 
 def test_special_file_is_recorded_but_not_opened(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:

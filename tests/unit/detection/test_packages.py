@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import hashlib
-import os
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
@@ -14,7 +13,8 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import packages
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.baseline import Change, diff_items
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import Item, Reader
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import Item, empty_inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.triage import Triage
 from unit.detection.tree import Tree
 
 UNIT = "/usr/lib/systemd/system/cron.service"
@@ -61,13 +61,15 @@ def list_additions(tree: Tree, *paths: str) -> list[Change]:
 
 
 def find_owning_packages(tree: Tree, differences: Iterable[Change]) -> dict[str, str]:
-    return packages.find_owning_packages(tree.reader(), list(differences))
+    changes = list(differences)
+    triage = Triage(changes, empty_inventory(), tree.reader(), trusts_packages=True)
+    return {change.path: package for change in changes if (package := triage.find_package(change))}
 
 
 def test_files_of_a_package_are_accepted(tree: Tree) -> None:
     differences = list_additions(tree, UNIT, CRON, WANTS)
     assert find_owning_packages(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs"}
-    tree.file(f"{packages.ENABLED['/etc/systemd/system/']}multi-user.target.wants/cron.service")
+    tree.file("/var/lib/systemd/deb-systemd-helper-enabled/multi-user.target.wants/cron.service")
     assert find_owning_packages(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs", WANTS: "cron"}
 
 
@@ -147,7 +149,7 @@ def test_ucf_checksums_are_used(tree: Tree) -> None:
     tree.file("/etc/ssh/sshd_config", "config")
     differences = list_additions(tree, "/etc/ssh/sshd_config")
     assert find_owning_packages(tree, differences) == {}
-    tree.file(packages.UCF, f"{md5('config')}  /etc/ssh/sshd_config\n")
+    tree.file("/var/lib/ucf/hashfile", f"{md5('config')}  /etc/ssh/sshd_config\n")
     assert find_owning_packages(tree, differences) == {"/etc/ssh/sshd_config": "ucf"}
 
 
@@ -161,23 +163,24 @@ def test_locations_without_package_files_are_not_looked_up(tree: Tree, monkeypat
     tree.file("/root/.bashrc", "x")
     tree.file("/var/spool/cron/crontabs/ada", "x")
     differences = list_additions(tree, "/root/.bashrc", "/var/spool/cron/crontabs/ada")
-    monkeypatch.setattr(packages, "_read", lambda *_arguments: pytest.fail("reads dpkg's files"))
+    monkeypatch.setattr(packages.Database, "read", lambda *_arguments: pytest.fail("reads dpkg's files"))
     assert find_owning_packages(tree, differences) == {}
 
 
-def test_newest_package_is_read_first(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    for age, name in enumerate(("cron", "other:amd64")):
-        os.utime(tree.real_path(f"{packages.INFO}/{name}.md5sums"), (10**9 - age, 10**9 - age))
-    paths_read: list[str] = []
-    real = packages._read
+def test_a_file_is_queried_again_only_after_it_changed(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+    first, second, third = (packages.Database(tree.reader()) for _scan in range(3))
+    assert first.look_up([UNIT])[UNIT].is_intact
+    second.previous = third.previous = first.answers
+    monkeypatch.setattr(second, "read", lambda _path: pytest.fail("reads dpkg's files"))
+    assert second.look_up([UNIT])[UNIT].is_intact
+    tree.file(UNIT, "longer")
+    assert third.look_up([UNIT])[UNIT][:2] == ("cron", False)
 
-    def read(reader: Reader, path: str) -> bytes:
-        paths_read.append(path)
-        return real(reader, path)
 
-    monkeypatch.setattr(packages, "_read", read)
-    assert find_owning_packages(tree, list_additions(tree, UNIT)) == {UNIT: "cron"}
-    assert paths_read == [f"{packages.INFO}/cron.md5sums"]
+def test_a_diverted_file_is_compared_under_its_original_name(tree: Tree) -> None:
+    tree.file("/usr/bin/other.distrib", "x")
+    tree.file("/var/lib/dpkg/diversions", "/usr/bin/other\n/usr/bin/other.distrib\nwrapper\n")
+    assert packages.Database(tree.reader()).look_up(["/usr/bin/other.distrib"])["/usr/bin/other.distrib"].is_intact
 
 
 def test_without_dpkg_nothing_is_accepted(tmp_path: Path) -> None:

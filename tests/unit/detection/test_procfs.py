@@ -91,7 +91,7 @@ def test_user_namespace_has_its_own_paths(tree: Tree) -> None:
         (f"12:cpu:/docker/{ID}\n1:name=systemd:/docker/{ID}", "docker 0123456789ab"),
         (f"0::/machine.slice/libpod-{ID}.scope/container", "libpod 0123456789ab"),
         (f"0::/machine.slice/libpod-payload-{ID}", "libpod-payload 0123456789ab"),
-        (f"0::/user.slice/user-1000.slice/user@1000.service/user.slice/libpod-{ID}.scope", "libpod 0123456789ab"),
+        (f"0::/user.slice/user-1000.slice/user@1000.service/user.slice/libpod-{ID}.scope", ""),
         (
             f"0::/kubepods.slice/kubepods-burstable.slice/kubepods-burstable-pod1a_2b.slice/cri-containerd-{ID}.scope",
             "cri-containerd 0123456789ab",
@@ -128,22 +128,22 @@ def test_process_still_has_a_program_after_its_main_thread_exits(tree: Tree) -> 
 def test_owners_of_sockets(tree: Tree) -> None:
     tree.process(8, "x", "/x", sockets=[100, 101])
     tree.process(9, "x", "/x", sockets=[101, 102])
-    owners = tree.proc().find_socket_owners([0, 101, 102, 999])
+    owners = tree.proc().network.find_socket_owners([0, 101, 102, 999])
     assert owners == ({101: "8", 102: "9"}, False, False)
 
 
 def test_socket_without_an_inode_causes_no_search(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Proc, "pids", None)
-    assert tree.proc().find_socket_owners([0]) == ({}, False, False)
+    assert tree.proc().network.find_socket_owners([0]) == ({}, False, False)
 
 
 def test_search_for_owners_is_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     tree.process(8, "x", "/x", sockets=range(100, 120))
     monkeypatch.setattr(
-        "ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs.MAX_OPEN_FILES", 5
+        "ansible_collections.custodes.security_dr.plugins.module_utils.detection.network.MAX_OPEN_FILES", 5
     )
     tree.process(9, "x", "/x", sockets=[130])
-    owners = tree.proc().find_socket_owners([104, 119, 130])
+    owners = tree.proc().network.find_socket_owners([104, 119, 130])
     assert owners.truncated
     assert len(owners.pid_by_inode) < 2
     assert 130 not in owners.pid_by_inode
@@ -157,7 +157,7 @@ def test_listeners_of_all_tables(tree: Tree) -> None:
     tree.socket("udp", ("0.0.0.0", 53), 5)
     tree.socket("udp", ("10.0.0.1", 5000), 6, peer=("10.0.0.2", 53))
     tree.socket("udp6", ("fe80::1", 546), 7)
-    listeners, problems = tree.proc().list_listeners()
+    listeners, problems = tree.proc().network.list_listeners()
     assert problems == []
     assert [
         (sock.protocol, sockets.format_endpoint(sock.address, sock.port), sock.uid, sock.inode) for sock in listeners
@@ -177,7 +177,7 @@ def test_long_table_is_read_in_chunks(tree: Tree) -> None:
     header, line = table.read_text().splitlines(keepends=True)
     lines = (line.replace(":03E8", f":{port:04X}").replace(" 1000 1 ", f" {port} 1 ") for port in range(1000, 4000))
     table.write_text(header + "".join(lines))
-    listeners, _problems = tree.proc().list_listeners()
+    listeners, _problems = tree.proc().network.list_listeners()
     assert [sock.port for sock in listeners] == list(range(1000, 4000))
 
 
@@ -204,20 +204,20 @@ def test_only_outgoing_connections_to_the_ports_are_returned(tree: Tree) -> None
     tree.socket("tcp6", ("::1", 41004), 8, peer=("2001:db8::1", 3333))
     tree.socket("tcp6", ("::ffff:10.0.0.1", 41005), 9, peer=("::ffff:198.51.100.1", 3333))
     proc = tree.proc()
-    connections, problems = proc.list_connections(frozenset((3333,)))
+    connections, problems = proc.network.list_connections(frozenset((3333,)))
     assert ([sock.inode for sock in connections], problems) == ([3, 4, 8, 9], [])
     assert sockets.format_address(connections[3].peer) == "198.51.100.1"
     (tree.root / "net" / "tcp").unlink()
-    assert [sock.port for sock in proc.list_listeners()[0]] == [8080], "a scan reads each table only once"
+    assert [sock.port for sock in proc.network.list_listeners()[0]] == [8080], "a scan reads each table only once"
 
 
 def test_missing_or_unknown_table(tree: Tree) -> None:
     (tree.root / "net" / "tcp6").unlink()
     (tree.root / "net" / "udp6").unlink()
-    assert tree.proc().list_listeners() == ([], []), "a kernel without IPv6"
+    assert tree.proc().network.list_listeners() == ([], []), "a kernel without IPv6"
     (tree.root / "net" / "tcp").unlink()
     (tree.root / "net" / "udp").write_text("x\n 0: zz:0035 00000000:0000 07 0 0 0 0 0 1 1\n")
-    listeners, problems = tree.proc().list_listeners()
+    listeners, problems = tree.proc().network.list_listeners()
     assert listeners == []
     assert ["No such file" in problems[0], "expected format" in problems[1]] == [True, True]
 
@@ -227,7 +227,7 @@ def test_table_that_the_kernel_counts_as_empty_is_not_read(tree: Tree) -> None:
     tree.socket("tcp6", ("::", 22), 2)
     (tree.root / "net" / "sockstat").write_text("sockets: used 9\nTCP: inuse 0 orphan 0\nUDP: inuse 0 mem 0\n")
     (tree.root / "net" / "sockstat6").write_text("TCP6: inuse 05\nUDP6: inuse 10\n")
-    assert [sock.inode for sock in tree.proc().list_listeners()[0]] == [2]
+    assert [sock.inode for sock in tree.proc().network.list_listeners()[0]] == [2]
 
 
 def test_byte_order_of_the_machine_determines_the_format_of_addresses() -> None:
@@ -340,13 +340,13 @@ def test_real_tables_contain_a_listener_and_a_connection(family: int) -> None:
     with server, socket.create_connection(server.getsockname()[:2]) as client:
         port, inode = server.getsockname()[1], os.fstat(server.fileno()).st_ino
         proc = Proc()
-        connections, _problems = proc.list_connections(frozenset((port,)))
+        connections, _problems = proc.network.list_connections(frozenset((port,)))
         assert [sock.inode for sock in connections] == [os.fstat(client.fileno()).st_ino]
-        listener = next(sock for sock in proc.list_listeners()[0] if sock.inode == inode)
+        listener = next(sock for sock in proc.network.list_listeners()[0] if sock.inode == inode)
         assert (listener.port, listener.loopback, listener.uid) == (port, True, os.geteuid())
-        assert listener in Proc().list_listeners()[0], "also found when only listeners are requested"
-        assert proc.find_socket_owners([inode]).pid_by_inode == {inode: str(os.getpid())}
-        assert proc.may_have_connections("net")
+        assert listener in Proc().network.list_listeners()[0], "also found when only listeners are requested"
+        assert proc.network.find_socket_owners([inode]).pid_by_inode == {inode: str(os.getpid())}
+        assert proc.network.may_have_connections("net")
 
 
 def test_process_may_exit_at_any_moment() -> None:
@@ -365,3 +365,12 @@ def test_process_may_exit_at_any_moment() -> None:
     finally:
         stop.set()
         worker.join()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can change the owner of a directory")
+def test_a_delegated_control_group_is_no_container(tmp_path: Path) -> None:
+    cgroup = f"0::/app.service/docker-{ID}.scope"
+    (tmp_path / "app.service").mkdir()
+    assert parse_container(cgroup, str(tmp_path)) == "docker 0123456789ab"
+    os.chown(tmp_path / "app.service", 1000, 1000)
+    assert parse_container(cgroup, str(tmp_path)) == ""

@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection imp
     child,
     excerpt,
     inventory,
+    network,
     procfs,
     slots,
 )
@@ -66,10 +67,10 @@ def test_listeners_of_a_user_are_limited(tree: Tree) -> None:
 
 @pytest.mark.slow
 def test_processes_that_share_a_port_need_little_memory(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    owners = procfs.Owners({inode: str(inode) for inode in range(100, 600)}, False, False)
+    owners = network.Owners({inode: str(inode) for inode in range(100, 600)}, False, False)
     for inode in owners.pid_by_inode:
         tree.socket("tcp", ("127.0.0.1", 4444), inode, uid=1000)
-    monkeypatch.setattr(procfs.Proc, "find_socket_owners", lambda *_arguments: owners)
+    monkeypatch.setattr(network.Network, "find_socket_owners", lambda *_arguments: owners)
     monkeypatch.setattr(procfs.Proc, "read_link", lambda *_arguments: "/\U0001f600".ljust(4000, "a"))
     monkeypatch.setattr(procfs.Proc, "read_uid", lambda *_arguments: 1000)
     monkeypatch.setattr(procfs.Proc, "get_path_scope", lambda *_arguments: "")
@@ -90,10 +91,10 @@ def test_processes_of_a_user_are_limited(tree: Tree) -> None:
 
 @pytest.mark.parametrize("table", ["tcp", "udp"])
 def test_sockets_of_a_user_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch, table: str) -> None:
-    monkeypatch.setattr(procfs, "MAX_USER_SOCKETS", 2, raising=False)
+    monkeypatch.setattr(network, "MAX_USER_SOCKETS", 2, raising=False)
     for inode, uid in enumerate([1000, 1000, 1000, 0, 0, 0], 1):
         tree.socket(table, ("127.0.0.1", 10000 + inode), inode, uid=uid)
-    sockets, problems = tree.proc().list_listeners()
+    sockets, problems = tree.proc().network.list_listeners()
     assert [socket.uid for socket in sockets] == [1000, 1000, 0, 0, 0]
     assert len(problems) == 1
 

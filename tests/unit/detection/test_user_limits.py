@@ -26,7 +26,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection imp
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, Scan
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import persistence, schedules
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
+    persistence,
+    privileges,
+    schedules,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from unit.detection.tree import Tree
 
@@ -184,10 +188,10 @@ def test_rebaseline_escapes_control_characters(tree: Tree) -> None:
 
 
 def test_result_of_a_child_is_read_after_the_deadline() -> None:
-    with child.Child(lambda: "x" * 200_000, 60) as process:
+    with child.Child(lambda: ["x" * 200_000], 60) as process:
         select.select([process._source], [], [], 60)
         process._deadline = 0
-        assert process.result() == "x" * 200_000
+        assert process.results() == ["x" * 200_000]
 
 
 def test_listener_on_another_address_does_not_hide_a_connection() -> None:
@@ -230,7 +234,7 @@ def test_at_job_is_charged_to_its_owner(tree: Tree) -> None:
 
 
 def test_setuid_file_that_became_a_fifo_is_not_charged_to_root(tree: Tree) -> None:
-    found = inventory.Inventory({"/tmp/x": inventory.Item(persistence.SETUID, "fifo", "", 1000, 1000, 0)}, [], set())
+    found = inventory.Inventory({"/tmp/x": inventory.Item(privileges.SETUID, "fifo", "", 1000, 1000, 0)}, [], set())
     (finding,) = baseline.compare(baseline.Baseline({}, "", ""), found, tree.reader())
     assert finding.user == 1000
 
@@ -272,7 +276,7 @@ def test_home_that_is_a_link_of_a_user_discloses_no_file(tree: Tree) -> None:
     tree.file("/etc/passwd", "app:x:1000:1000::/srv/app/current:/bin/sh\n")
     tree.file("/backup/.config/systemd/user/a.service", "ExecStart=/private", 0o600)
     os.chown(tree.link("/srv/app/current", "/backup").parent, 1000, 1000)
-    (finding,) = compare(tree, {}).findings
+    (finding,) = (one for one in compare(tree, {}).findings if one.rule == "persistence.unit")
     assert (finding.user, "lines" in finding.evidence) == (1000, False)
 
 

@@ -8,13 +8,17 @@ Only accounts in /etc/passwd are read. To cover LDAP and SSSD accounts, all dire
 
 from __future__ import annotations
 
+import hashlib
 import os
 import re
 from typing import NamedTuple
 
-from ..inventory import MAX_FILE_BYTES, Inventory, Reader, empty_inventory
+from ..inventory import MAX_FILE_BYTES, Inventory, Item, Reader, empty_inventory
 
 PASSWD = "/etc/passwd"  # noqa: S105 - holds no password
+SHADOW, GROUP = "/etc/shadow", "/etc/group"
+ROOT_GROUPS = ("root", "sudo", "wheel", "admin", "docker", "lxd", "incus-admin", "libvirt", "disk", "shadow", "kmem")
+"""Groups whose members can become root."""
 MAX_HOMES = 5_000
 """Maximum number of home directories to scan. Each takes about 30 µs."""
 
@@ -28,6 +32,9 @@ class Account(NamedTuple):
     name: str
     uid: int
     home: str
+    gid: str = ""
+    password: str = "x"  # noqa: S105 - refers to /etc/shadow
+    shell: str = ""
 
 
 class Accounts(NamedTuple):
@@ -84,9 +91,44 @@ def parse(text: str) -> list[Account]:
             continue
         # Shorten the number first. The C library accepts thousands of digits (even leading zeros), but Python does not.
         uid = int(number["sign"] + (number["digits"].lstrip("0")[:20] or "0")) % 2**32
-        home = fields[5] if len(fields) > 5 else ""
-        accounts.append(Account(fields[0], uid, home if home.startswith("/") and "\0" not in home else "/"))
+        home, shell = (*fields, "", "", "")[5:7]
+        home = home if home.startswith("/") and "\0" not in home else "/"
+        accounts.append(Account(fields[0], uid, home, fields[3].strip(" +").lstrip("0"), fields[1], shell))
     return accounts
+
+
+def add_items(reader: Reader, inventory: Inventory) -> None:
+    """Add an item for each account, and for each member of ROOT_GROUPS. Format references: shadow(5), group(5)."""
+    host_accounts, errors = reader.run_once(read)[::2]
+    # The first line for a name counts.
+    passwords = {row[0]: row[1] for row in reversed(_read_rows(reader, errors, SHADOW, 2))}
+    for account in reversed(host_accounts):
+        password = passwords.get(account.name, "!") if account.password == "x" else account.password  # noqa: S105
+        state = "empty" if not password else "locked" if password[0] in "!*" else "set"
+        has_shell = account.shell.rpartition("/")[2] not in ("nologin", "false", "true", "sync", "shutdown", "halt")
+        is_system = account.uid < 1000 or account.uid == 65534
+        is_risky = not account.uid or state == "empty" or (is_system and (has_shell or state == "set"))
+        note = f"user ID {account.uid}, {'login' if has_shell else 'no'} shell, password {state}"
+        # The hash in /etc/shadow has a random salt, so its digest does not help to guess the password.
+        digest = hashlib.sha256(os.fsencode(password)).hexdigest() if is_system and state == "set" else ""
+        rule = "account.changed" if is_risky else "account.added"
+        inventory.items[f"{SHADOW}:{account.name}"] = Item(rule, "account", digest, 0, 0, 0, note)
+        if account.uid == 0:
+            inventory.items[f"{PASSWD}:{account.name}"] = Item("persistence.uid0", "account", "", 0, 0, 0)
+    groups = _read_rows(reader, errors, GROUP, 4)
+    gids = {row[2].strip(" +").lstrip("0") for row in groups if row[0] in ROOT_GROUPS}
+    for name, _password, number, members, *_rest in groups:
+        if (gid := number.strip(" +").lstrip("0")) in gids:
+            primary = (account.name for account in host_accounts if account.gid == gid)
+            for member in filter(None, (*map(str.strip, members.split(",")), *primary)):
+                inventory.items[f"{GROUP}:{member} in {name}"] = Item("account.group", "account", "", 0, 0, 0)
+
+
+def _read_rows(reader: Reader, errors: Inventory, path: str, columns: int) -> list[list[str]]:
+    text = reader.read_text(errors, path)
+    if len(text) >= MAX_FILE_BYTES:
+        errors.add_blind_spot(path, f"{path} is longer than {MAX_FILE_BYTES} bytes; the rest was not read.")
+    return [row for line in text.split("\n") if len(row := line.strip().split(":")) >= columns]
 
 
 def _list_homes(reader: Reader, inventory: Inventory) -> list[str]:

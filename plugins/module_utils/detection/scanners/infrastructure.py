@@ -321,14 +321,14 @@ class BackgroundScan:
         """Wait for scan(). If the child fails or times out, every target is a blind spot. Call this once."""
         if self._child is None:
             return scan(self._options, self._now)
-        result = self._child.result()
-        if result is None:
+        results = self._child.results()
+        if not results:
             outcomes = [
                 _make_unknown_outcome(target, "the scanning process died or did not finish")
                 for target in self._options.targets
             ]
             return _combine_outcomes(self._options, outcomes)
-        scan_json, state = result
+        scan_json, state = results[0]
         return Scan.from_json(scan_json), state
 
     def stop(self) -> None:
@@ -344,7 +344,7 @@ def start(options: Options, now: float) -> BackgroundScan:
     """
 
     try:
-        child = Child(lambda: scan(options, now), options.max_duration + GRACE_SECONDS) if options.targets else None
+        child = Child(lambda: [scan(options, now)], options.max_duration + GRACE_SECONDS) if options.targets else None
         return BackgroundScan(options, now, child)
     except OSError:
         return BackgroundScan(options, now, None)

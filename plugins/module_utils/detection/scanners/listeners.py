@@ -1,42 +1,29 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find listening sockets that the allowlist does not contain.
+"""Find listening sockets that neither the baseline nor the allowlist contains.
 
-The scan covers TCP and UDP over IPv4 and IPv6 in the host's own network namespace. It does not cover the network
-namespaces of containers, raw and packet sockets, SCTP, and ports that a packet filter forwards.
+The scan covers TCP, UDP, raw and packet sockets in the host's own network namespace. It does not cover the network
+namespaces of containers, SCTP, and ports that a packet filter forwards.
 """
 
 from __future__ import annotations
 
 import fnmatch
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional, Union
 
 from ...errors import ConfigError
 from ...host.options import Kind, read
 from .. import allowlist
-from ..findings import Finding, Scan, create_finding
-from ..procfs import Owners, Proc
+from ..findings import Finding, Scan, create_finding, one_line
+from ..network import Owners
+from ..procfs import Proc
 from ..slots import Quota
 from ..sockets import Socket, format_address, format_endpoint
-
-DEFAULTS = (
-    ("tcp", 22, "SSH"),
-    ("tcp", 80, "HTTP"),
-    ("tcp", 443, "HTTPS"),
-    ("tcp", 8080, "application HTTP"),
-    ("tcp", 8443, "application HTTPS"),
-    ("tcp", 9090, "Prometheus"),
-    ("tcp", 9100, "node_exporter"),
-    ("tcp", 6443, "Kubernetes API"),
-    ("udp", 68, "DHCP client"),
-    ("udp", 546, "DHCPv6 client"),
-    ("udp", 123, "NTP"),
-    ("udp", 323, "chrony's control port, on loopback"),
-)
-"""Protocol, port and reason of the listeners that are allowed unless `defaults` is false."""
+from .known_listeners import KNOWN_LISTENERS
+from .signs import DELETED
 
 ENTRY: Mapping[str, tuple[Kind, Any]] = {
     "port": ((int, str), None),
@@ -84,13 +71,13 @@ class Options(NamedTuple):
     """The allowed listeners.
 
     Attributes:
-        ports: (protocol, port) of the built-in entries.
+        defaults: whether the exceptions in KNOWN_LISTENERS apply.
         entries: allowlist entries that have not expired.
         udp_ephemeral: whether to check UDP ports in the range that the kernel assigns to clients.
         expired: a finding for each expired entry.
     """
 
-    ports: frozenset[tuple[str, int]]
+    defaults: bool
     entries: Sequence[Entry]
     udp_ephemeral: bool
     expired: Sequence[Finding]
@@ -105,15 +92,18 @@ class Options(NamedTuple):
         }
         values = read(config, "listeners", spec)
         active_entries, expired = allowlist.read(values["allowed"], "listeners.allowed", ENTRY, today)
-        ports = frozenset((protocol, port) for protocol, port, reason in DEFAULTS if values["defaults"])
-        return cls(ports, [_parse_entry(entry) for entry in active_entries], values["udp_ephemeral"], expired)
+        return cls(
+            values["defaults"], [_parse_entry(entry) for entry in active_entries], values["udp_ephemeral"], expired
+        )
 
 
 def _parse_entry(entry: Mapping[str, Any]) -> Entry:
     if all(entry[name] is None for name in ENTRY):
         raise ConfigError(f"An entry in 'listeners.allowed' allows everything. Set at least one of {', '.join(ENTRY)}.")
-    if entry["protocol"] not in (None, "tcp", "udp"):
-        raise ConfigError(f"listeners.allowed has an invalid protocol {entry['protocol']!r:.80}. Use tcp or udp.")
+    if entry["protocol"] not in (None, "tcp", "udp", "raw", "packet"):
+        raise ConfigError(
+            f"listeners.allowed has an invalid protocol {entry['protocol']!r:.80}. Use tcp, udp, raw or packet."
+        )
     user = entry["user"]
     return Entry(
         _parse_ports(entry["port"]),
@@ -151,26 +141,47 @@ def _parse_network(value: Optional[str]) -> Union[Network, str, None]:
     return network.max_prefixlen // 8, int(network.network_address), int(network.netmask)
 
 
-def scan(proc: Proc, options: Options) -> Scan:
-    """Find listeners that are not allowed. There is one finding per protocol, address, port, program and user."""
-    open_sockets, blind_spots = proc.list_listeners()
+def scan(proc: Proc, options: Options, known: Collection[str] = ()) -> Scan:
+    """Find listeners that are not allowed. There is one finding per protocol, port, program and user.
+
+    Args:
+        known: the listeners in the baseline, as `get_identity` returns them.
+    """
+    open_sockets, blind_spots = proc.network.list_listeners()
     suspects = [
         sock for sock in dict.fromkeys(_select_sockets(proc, open_sockets, options)) if not _is_allowed(sock, options)
     ]
-    if not suspects:
-        return Scan(list(options.expired), blind_spots)
-    return Scan([*options.expired, *_OwnerChecker(proc, options, blind_spots).findings(suspects)], blind_spots)
+    findings = _OwnerChecker(proc, options, known, blind_spots).findings(suspects) if suspects else []
+    return Scan([*options.expired, *findings], blind_spots)
+
+
+def get_identity(key: Sequence[str]) -> str:
+    """Return the text by which a baseline records a listener, given the key of its finding."""
+    return "{} {}:{} {} (user {})".format(*key)
+
+
+def find_exception(program: str, socket: Socket) -> tuple[str, ...]:
+    """Return the program and its packages if KNOWN_LISTENERS has this listener. See Finding.unless_packaged."""
+    for path, packages, ports in map(str.split, KNOWN_LISTENERS.strip().splitlines()):
+        if program == path or ("*" in path and fnmatch.fnmatchcase(program, path)):
+            for protocol, _slash, numbers in (entry.partition("/") for entry in ports.split(",")):
+                first, last = _parse_ports(numbers.strip("*") or None) or (0, 65535)
+                # Any user can start a server on a port of their own, such as an sshd with their own keys.
+                is_service = socket.uid < 1000 and (not socket.uid or not program.endswith("/sshd"))
+                if protocol == socket.protocol and first <= socket.port <= last and (is_service or socket.loopback):
+                    return (program, *packages.split(","))
+    return ()
 
 
 def _select_sockets(proc: Proc, sockets: Iterable[Socket], options: Options) -> Iterable[Socket]:
     if options.udp_ephemeral:
         return sockets
-    first, last = proc.ephemeral_ports()
-    return (sock for sock in sockets if sock.protocol == "tcp" or not first <= sock.port <= last)
+    first, last = proc.network.ephemeral_ports()
+    return (sock for sock in sockets if sock.protocol != "udp" or not first <= sock.port <= last)
 
 
 def _is_allowed(socket: Socket, options: Options) -> bool:
-    return (socket.protocol, socket.port) in options.ports or any(
+    return any(
         entry.matches_socket(socket) for entry in options.entries if entry.user is None and entry.program is None
     )
 
@@ -178,8 +189,8 @@ def _is_allowed(socket: Socket, options: Options) -> bool:
 class _OwnerChecker:
     """Builds findings for sockets that require a lookup of the owning process."""
 
-    def __init__(self, proc: Proc, options: Options, blind_spots: list[str]) -> None:
-        self._proc = proc
+    def __init__(self, proc: Proc, options: Options, known: Collection[str], blind_spots: list[str]) -> None:
+        self._proc, self._known, self._uses_defaults = proc, known, options.defaults
         self._entries = [entry for entry in options.entries if entry.user is not None or entry.program is not None]
         self._blind_spots = blind_spots
         self._quota = Quota(blind_spots)
@@ -190,7 +201,7 @@ class _OwnerChecker:
 
     def findings(self, sockets: Sequence[Socket]) -> list[Finding]:
         try:
-            owners = self._proc.find_socket_owners(sock.inode for sock in sockets)
+            owners = self._proc.network.find_socket_owners(sock.inode for sock in sockets)
         except OSError:
             owners = Owners({}, True, False)
         if owners.permission_denied and len(owners.pid_by_inode) < len(sockets):
@@ -219,17 +230,27 @@ class _OwnerChecker:
             for entry in self._entries
         ):
             return None
-        key = (socket.protocol, format_address(socket.address), str(socket.port), program, str(socket.uid))
-        if key in self._seen:
+        # The key has no address, so that the IPv4 and IPv6 sockets of a listener are one finding.
+        key = (socket.protocol, "loopback" if socket.loopback else "*", str(socket.port), program, str(socket.uid))
+        if key in self._seen or get_identity([one_line(part, 4096) for part in key]) in self._known:
             return None
         self._seen.add(key)
+        exception = find_exception(program, socket) if self._uses_defaults else ()
         if pid is not None and pid not in self._evidence:
-            self._evidence[pid] = {"pid": int(pid), **(self._proc.describe(pid) if users else {})}
+            # Masking a command line is slow, and nearly all listeners with an exception are harmless.
+            self._evidence[pid] = {"pid": int(pid), **(self._proc.describe(pid) if users and not exception else {})}
         endpoint = format_endpoint(socket.address, socket.port)
+        rule = "listener.unexpected_loopback" if socket.loopback else "listener.unexpected"
+        summary = f"{program} listens on {socket.protocol} {endpoint}, which is not allowed."
+        if socket.protocol in ("raw", "packet"):
+            rule, summary = (
+                "listener.packet_socket",
+                f"{program} reads network traffic from a {socket.protocol} socket.",
+            )
         return create_finding(
-            "listener.unexpected_loopback" if socket.loopback else "listener.unexpected",
+            rule,
             f"{socket.protocol} {endpoint} {program}",
-            f"{program} listens on {socket.protocol} {endpoint}, which is not allowed.",
+            summary,
             {
                 "protocol": socket.protocol,
                 "address": format_address(socket.address),
@@ -239,7 +260,7 @@ class _OwnerChecker:
                 **self._evidence.get(pid or "", {}),
             },
             key,
-        )._replace(user=socket.uid)
+        )._replace(user=socket.uid, unless_packaged=exception)
 
     def _inspect_process(self, pid: Optional[str]) -> tuple[str, set[str]]:
         """Return the program (prefixed with its path scope), and the user's name and ID."""
@@ -251,6 +272,6 @@ class _OwnerChecker:
             return "an unknown program", set()
         location = self._proc.get_path_scope(pid)
         # Remove the suffix " (deleted)": after an update, the same program still runs from the deleted file.
-        name = program[: -len(" (deleted)")] if program.endswith(" (deleted)") else program
+        name = program.removesuffix(DELETED)
         users = {self._proc.get_user_name(uid), str(uid)}
         return f"{location}: {name}" if location else name, users

@@ -75,7 +75,7 @@ _URL = (
     r"(?:stratum\d?s?(?:\+[a-z0-9]+)*|ethproxy(?:\+\w+)?|ethstratum\w*(?:\+\w+)?|daemon\+https?)://[^\s/*]{0,300}[\w\]]"
 )
 _HOST = r"(?:([a-z][a-z0-9+]{0,20})://)?(?:[^\s@/]{1,300}@)?([a-z0-9][a-z0-9.-]{2,252})(?::(\d{1,5}))?(?:/\S{0,300})?"
-_WEB_SCHEMES = (None, "http", "https", "ssh", "git", "ftp")
+_WEB_SCHEMES = ("http", "https", "ssh", "git", "ftp")
 _MONERO = r"[48][1-9A-HJ-NP-Za-km-z]{94}(?:[1-9A-HJ-NP-Za-km-z]{11})?(?:[.+/:].*)?"
 _ADDRESS = r"(?:[a-z]{2,8}:)?(?:0x[0-9a-fA-F]{40}|bc1[0-9a-z]{25,60}|[13][1-9A-HJ-NP-Za-km-z]{25,34})(?:[.+/:].*)?"
 # These prefilters quickly rule out most command lines. Both patterns start with a fixed byte, which makes them fast.
@@ -121,27 +121,30 @@ class ArgumentMatcher:
         self._pools = frozenset(name.lower().strip(".") for name in pools if name.strip("."))
         self._indicators = (*_SCHEMES, *map(os.fsencode, self._pools))
 
-    def match(self, command: bytes) -> Optional[str]:
-        """Return the arguments that identify a miner, or None. Passwords in them are replaced by ``***``."""
+    def match(self, command: bytes, needed: int = 2) -> Optional[str]:
+        """Return one strong indicator or `needed` weak ones, or None. Passwords in them are replaced by ``***``."""
         lowercase = command.lower()
         if b"pool" in lowercase or _OPTION_PREFILTER.search(lowercase):
-            return self._find_indicators(command)
+            return self._find_indicators(command, needed)
         if _ADDRESS_PREFILTER.search(lowercase):
             for indicator in self._indicators:
                 if indicator in lowercase:
-                    return self._find_indicators(command)
+                    return self._find_indicators(command, needed)
         return None
 
-    def _find_indicators(self, command: bytes) -> Optional[str]:
-        """Return a match for one strong indicator, or for two weak indicators (which other programs may also use)."""
+    def _find_indicators(self, command: bytes, needed: int) -> Optional[str]:
         weak_indicators: dict[str, str] = {}
         for option, value, text in _parse_options(command):
             if self._is_strong_indicator(option, value):
                 return commands.mask_secrets(text)
-            kind = _classify_indicator(option, value)
+            kind = (
+                "server"
+                if self._is_pool_address(option, value.lower(), strict=False)
+                else _classify_indicator(option, value)
+            )
             if kind:
                 weak_indicators.setdefault(kind, text)
-            if len(weak_indicators) > 1:
+            if len(weak_indicators) >= needed:
                 return commands.mask_secrets(" ".join(weak_indicators.values()))
         return None
 
@@ -149,23 +152,29 @@ class ArgumentMatcher:
         if option in _FLAGS or (option in _WALLET_OPTIONS and re.fullmatch(_MONERO, value)):
             return True
         lowercase = value.lower()
-        if option in _ALGORITHM_OPTIONS and re.fullmatch(_ALGORITHMS, lowercase):
+        # In "ls -a x11", the name of an algorithm is the name of a directory.
+        if (
+            option in _ALGORITHM_OPTIONS
+            and re.fullmatch(_ALGORITHMS, lowercase)
+            and (option != "-a" or lowercase[0] != "x")
+        ):
             return True
         if "://" in lowercase and re.match(_URL, lowercase):
             return True
-        return ("." in lowercase or ":" in lowercase) and self._is_pool_address(option, lowercase)
+        return self._is_pool_address(option, lowercase, strict=True)
 
-    def _is_pool_address(self, option: str, value: str) -> bool:
-        match = re.fullmatch(_HOST, value)
+    def _is_pool_address(self, option: str, value: str, *, strict: bool) -> bool:
+        """Return whether the value names a pool. If `strict`, it must be the mining endpoint, not the web site."""
+        match = re.fullmatch(_HOST, value) if "." in value or ":" in value else None
         if not match:
             return False
         scheme, host, port = match.groups()
         labels = host.split(".")
-        if any(".".join(labels[index:]) in self._pools for index in range(min(len(labels), 9))):
-            return port is not None or option in _SERVER_OPTIONS or scheme not in _WEB_SCHEMES
-        return (
-            option in _SERVER_OPTIONS and port is not None and "pool" in labels[:-2] and not host.endswith(".ntp.org")
-        )
+        if not any(".".join(labels[index:]) in self._pools for index in range(min(len(labels), 9))):
+            return False
+        if scheme is None:
+            return port is not None or option in _SERVER_OPTIONS - {"-s"} or (not strict and bool(option))
+        return not strict or scheme not in _WEB_SCHEMES or port not in (None, "80", "443")
 
 
 def _parse_options(command: bytes) -> Iterator[tuple[str, str, str]]:
@@ -185,6 +194,8 @@ def _parse_options(command: bytes) -> Iterator[tuple[str, str, str]]:
 
 
 def _classify_indicator(option: str, value: str) -> str:
+    if option in _ALGORITHM_OPTIONS and re.fullmatch(_ALGORITHMS, value.lower()):
+        return "algorithm"
     if option == "--coin" and value.lower() in _COINS:
         return "coin"
     if option in _WALLET_OPTIONS and re.fullmatch(_ADDRESS, value):

@@ -1,110 +1,36 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Scan for persistence mechanisms: keys, preloaded libraries, privileges, units, startup scripts, accounts.
-
-The following are not scanned, because they are rare, large or constantly changing: /etc/pam.d, udev rules, kernel
-module lists, file capabilities, /etc/ld.so.conf.d, NetworkManager dispatcher scripts, apt and dnf hooks, polkit rules,
-and desktop autostart entries.
-"""
+"""Scan for persistence mechanisms: keys, libraries, privileges, units, hooks, startup scripts and accounts."""
 
 from __future__ import annotations
 
+import fnmatch
 import os
 import re
 import stat
-from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from ...errors import ConfigError
 from ...host.options import read
-from ..inventory import Inventory, Item, Reader, empty_inventory, merge
-from . import accounts, units
+from ..inventory import Inventory, Reader, empty_inventory, merge
+from . import accounts, places, privileges, units
 
-KEYS, PRELOAD, SUDOERS = "persistence.authorized_keys", "persistence.ld_preload", "persistence.sudoers"
-SETUID, PROFILE, UID0 = "persistence.setuid", "persistence.profile", "persistence.uid0"
+KEYS, SUDOERS = "persistence.authorized_keys", "persistence.sudoers"
+MAX_INCLUDES = 1000
+"""Maximum number of files in which the scan follows the include directives of sshd or sudo."""
 
-LD_PRELOAD = "/etc/ld.so.preload"
-SSHD_CONFIG, SSHD_DIRECTORY = "/etc/ssh/sshd_config", "/etc/ssh/sshd_config.d"
-
-FILES = {
-    LD_PRELOAD: PRELOAD,
-    SSHD_CONFIG: KEYS,
-    "/etc/ssh/sshrc": PROFILE,
-    "/etc/sudoers": SUDOERS,
-    "/etc/rc.local": units.UNIT,
-    "/etc/rc.d/rc.local": units.UNIT,
-    **dict.fromkeys(
-        (
-            "/etc/profile",
-            "/etc/bash.bashrc",
-            "/etc/bashrc",
-            "/etc/environment",
-            "/etc/zshenv",
-            "/etc/zshrc",
-            "/etc/zprofile",
-            "/etc/zlogin",
-            "/etc/zlogout",
-            "/etc/bash.bash_logout",
-            "/etc/ksh.kshrc",
-            "/etc/csh.cshrc",
-            "/etc/csh.login",
-        ),
-        PROFILE,
-    ),
+_INCLUDES = {
+    KEYS: r"(?im)^[ \t]*Include(?:[ \t]*=[ \t]*|[ \t]+)(.+)$",
+    SUDOERS: r"(?m)^[ \t]*[#@]include(?:dir)?[ \t]+(.+)$",
 }
-DIRECTORIES = {
-    SSHD_DIRECTORY: KEYS,
-    "/etc/ssh/authorized_keys.d": KEYS,
-    "/etc/sudoers.d": SUDOERS,
-    "/etc/init.d": units.UNIT,
-    "/etc/systemd/system-generators": units.UNIT,
-    "/usr/local/lib/systemd/system-generators": units.UNIT,
-    "/etc/profile.d": PROFILE,
-    "/etc/update-motd.d": PROFILE,
-    "/etc/zsh": PROFILE,
-}
-SSH_FILES = {"authorized_keys": KEYS, "authorized_keys2": KEYS, "rc": PROFILE}
-HOME_STARTUP_FILES = (
-    ".bashrc",
-    ".bash_profile",
-    ".bash_login",
-    ".bash_logout",
-    ".bash_aliases",
-    ".profile",
-    ".zshenv",
-    ".zprofile",
-    ".zshrc",
-    ".zlogin",
-    ".zlogout",
-    ".kshrc",
-    ".cshrc",
-    ".tcshrc",
-)
-SETUID_DIRECTORIES = (
-    "/bin",
-    "/sbin",
-    "/usr/bin",
-    "/usr/sbin",
-    "/usr/local/bin",
-    "/usr/local/sbin",
-    "/usr/lib/openssh",
-    "/usr/lib/dbus-1.0",
-    "/usr/lib/polkit-1",
-    "/usr/libexec",
-    "/tmp",  # noqa: S108 - is scanned, not used
-    "/var/tmp",  # noqa: S108
-    "/dev/shm",  # noqa: S108
-)
-"""Directories to search for setuid files, with their direct subdirectories. All of /usr/lib would be too large."""
-MAX_DIRECTORIES = 1_000
-"""Maximum number of subdirectories to scan in each setuid directory."""
+_HISTORY_FILES = (".bash_history", ".zsh_history")
 
 
 class Options(NamedTuple):
     """The directories to search for setuid files, and the directories to skip (such as home directories on NFS)."""
 
-    setuid_directories: tuple[str, ...] = SETUID_DIRECTORIES
+    setuid_directories: tuple[str, ...] = privileges.SETUID_DIRECTORIES
     skip_directories: tuple[str, ...] = ()
 
     @classmethod
@@ -127,22 +53,12 @@ def scan(reader: Reader, options: Options) -> Inventory:
     """Return everything on this host that these rules cover."""
     inventory = empty_inventory()
     host_accounts = reader.run_once(accounts.read)
-    for path, rule in FILES.items():
-        reader.add_file(inventory, path, rule)
-    for path, rule in DIRECTORIES.items():
-        reader.add_directory(inventory, path, rule)
-    for home in host_accounts.homes:
-        _scan_home(reader, inventory, home.rstrip("/"))
+    places.scan(reader, inventory, "persistence.")
+    _scan_history_files(reader, inventory, host_accounts.homes)
+    _follow_includes(reader, inventory, SUDOERS)
     _scan_custom_key_files(reader, inventory, host_accounts.accounts)
-    visited: set[tuple[str, int]] = set()
-    # If one configured directory is inside another, scan the inner one first. Otherwise, the scan of the outer
-    # directory would mark the inner one as visited, and the inner one's subdirectories would be skipped.
-    for path in sorted(
-        options.setuid_directories,
-        key=lambda directory: _contains_other_directory(directory, options.setuid_directories),
-    ):
-        _scan_setuid(reader, inventory, path, visited)
-    _add_uid0_accounts(inventory, host_accounts.accounts)
+    privileges.scan(reader, inventory, options.setuid_directories)
+    accounts.add_items(reader, inventory)
     all_units = reader.run_once(units.scan)
     non_timer_units = {path: item for path, item in all_units.items.items() if item.rule == units.UNIT}
     return merge(
@@ -152,18 +68,60 @@ def scan(reader: Reader, options: Options) -> Inventory:
     )
 
 
-def _scan_home(reader: Reader, inventory: Inventory, home: str) -> None:
-    directory, entries = reader.list_directory(inventory, f"{home}/.ssh", select=lambda entry: entry.name in SSH_FILES)
+def _scan_history_files(reader: Reader, inventory: Inventory, homes: list[str]) -> None:
+    """Add the history files that cannot keep a history, such as a link to /dev/null."""
+    for path in (f"{home.rstrip('/')}/{name}" for home in homes for name in _HISTORY_FILES):
+        status = reader.get_status(path)
+        if status and not stat.S_ISREG(status.st_mode):
+            reader.add_file(inventory, path, "log.history", follow=False)
+
+
+def _follow_includes(reader: Reader, inventory: Inventory, rule: str) -> list[str]:
+    """Add the files that sshd or sudo includes, and return the texts of all. Sources: sshd_config(5), sudoers(5)."""
+    files = [path for path, item in inventory.items.items() if item.rule == rule and item.kind != "folder"]
+    files = [path for path in files if path.startswith(("/etc/", "/usr/etc/")) and "authorized_keys" not in path]
+    texts: list[str] = []
+    for file in files:
+        if len(texts) == MAX_INCLUDES:
+            inventory.add_blind_spot(
+                file, f"There are more than {MAX_INCLUDES} included files; the rest were not scanned."
+            )
+            break
+        texts.append(reader.read_text(inventory, file))
+        for line in re.findall(_INCLUDES[rule], texts[-1])[:MAX_INCLUDES] if "include" in texts[-1].lower() else ():
+            for quoted, word in re.findall(r'"([^"\0]*)"|((?:\\ |[^\s\0])+)', line):
+                name = (quoted or word.replace("\\ ", " ")).replace("%h", os.uname().nodename.partition(".")[0])
+                included = empty_inventory()._replace(
+                    blind_spots=inventory.blind_spots, unscanned_paths=inventory.unscanned_paths
+                )
+                _add_matches(
+                    reader, included, os.path.join("/etc/ssh" if rule == KEYS else os.path.dirname(file), name), rule
+                )
+                files += [path for path, item in included.items.items() if item.kind != "folder" and path not in files]
+                inventory.items.update(included.items)
+    return texts
+
+
+def _add_matches(reader: Reader, inventory: Inventory, pattern: str, rule: str) -> None:
+    """Add a file, the files of a directory, or the files that match a glob."""
+    if not (glob := re.search(r"/([^/]*[*?[][^/]*)", pattern)):
+        reader.add_file(inventory, pattern.rstrip("/"), rule)
+        reader.add_directory(inventory, pattern, rule)
+        return
+    directory, entries = reader.list_directory(inventory, pattern[: glob.start()])
     for entry in entries:
-        reader.add_entry(inventory, f"{directory}/{entry.name}", entry, SSH_FILES[entry.name])
-    for name in HOME_STARTUP_FILES:
-        reader.add_file(inventory, f"{home}/{name}", PROFILE)
+        if fnmatch.fnmatchcase(entry.name, glob[1]):
+            path, rest = f"{directory}/{entry.name}", pattern[glob.end() :]
+            if not rest:
+                reader.add_entry(inventory, path, entry, rule)
+            elif not re.search(r"[*?[]", entry.name):
+                _add_matches(reader, inventory, path + rest, rule)
 
 
 def _scan_custom_key_files(reader: Reader, inventory: Inventory, host_accounts: list[accounts.Account]) -> None:
     """Read the key files that sshd_config specifies. Source: sshd_config(5), AuthorizedKeysFile and TOKENS."""
-    files = [SSHD_CONFIG, *(path for path in inventory.items if path.startswith(f"{SSHD_DIRECTORY}/"))]
-    patterns = [pattern for path in files for pattern in parse_key_file_patterns(reader.read_text(inventory, path))]
+    texts = _follow_includes(reader, inventory, KEYS)
+    patterns = [pattern for text in texts for pattern in parse_key_file_patterns(text)]
     for pattern in dict.fromkeys(patterns):
         directory, _slash, name = pattern.rpartition("/")
         if pattern.startswith("/") and "%" not in directory and "%" in name:
@@ -174,8 +132,9 @@ def _scan_custom_key_files(reader: Reader, inventory: Inventory, host_accounts: 
 
 
 def parse_key_file_patterns(text: str) -> list[str]:
-    """Return the patterns of AuthorizedKeysFile in an sshd_config, except the default ones."""
-    lines = re.findall(r"^[ \t]*AuthorizedKeysFile(?:[ \t]*=[ \t]*|[ \t]+)(.+)$", text, re.MULTILINE | re.IGNORECASE)
+    """Return the patterns of key files in an sshd_config, except the default ones."""
+    options = "AuthorizedKeysFile|AuthorizedPrincipalsFile|TrustedUserCAKeys"
+    lines = re.findall(rf"^[ \t]*(?:{options})(?:[ \t]*=[ \t]*|[ \t]+)(.+)$", text, re.MULTILINE | re.IGNORECASE)
     names = [name.strip('"') for line in lines for name in line.split()]
     default_pattern = re.compile(r"(%h/)?\.ssh/authorized_keys2?\Z|none\Z", re.IGNORECASE)
     return [name for name in names if name and not default_pattern.match(name) and "\0" not in name]
@@ -185,41 +144,3 @@ def _expand_tokens(pattern: str, account: accounts.Account) -> str:
     tokens = {"%%": "%", "%h": account.home, "%u": account.name, "%U": str(account.uid)}
     path = re.sub("%[%huU]", lambda token: tokens[token.group()], pattern)
     return path if path.startswith("/") else f"{account.home.rstrip('/')}/{path}"
-
-
-def _contains_other_directory(directory: str, directories: Sequence[str]) -> bool:
-    return any(
-        path.startswith(f"{directory.rstrip('/')}/") and path.rstrip("/") != directory.rstrip("/")
-        for path in directories
-    )
-
-
-def _scan_setuid(
-    reader: Reader, inventory: Inventory, path: str, visited: set[tuple[str, int]], *, recurse: bool = True
-) -> None:
-    """Add the setuid and setgid files of a directory and of its direct subdirectories."""
-
-    def select(entry: os.DirEntry[str]) -> bool:
-        if entry.is_file(follow_symlinks=False):
-            return bool(entry.stat(follow_symlinks=False).st_mode & (stat.S_ISUID | stat.S_ISGID))
-        return recurse and entry.is_dir(follow_symlinks=False)
-
-    directory, entries = reader.list_directory(inventory, path, visited, select=select)
-    subdirectory_count = 0
-    for entry in entries:
-        if entry.is_file(follow_symlinks=False):
-            reader.add_entry(inventory, f"{directory}/{entry.name}", entry, SETUID)
-        else:
-            subdirectory_count += 1
-            if subdirectory_count <= MAX_DIRECTORIES:
-                _scan_setuid(reader, inventory, f"{directory}/{entry.name}", visited, recurse=False)
-    if subdirectory_count > MAX_DIRECTORIES:
-        inventory.add_blind_spot(
-            directory, f"{directory} contains more than {MAX_DIRECTORIES} directories; the rest were not scanned."
-        )
-
-
-def _add_uid0_accounts(inventory: Inventory, host_accounts: list[accounts.Account]) -> None:
-    for account in host_accounts:
-        if account.uid == 0:
-            inventory.items[f"{accounts.PASSWD}:{account.name}"] = Item(UID0, "account", "", 0, 0, 0)

@@ -1,40 +1,43 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find suspicious processes: miners, programs without a file, and imitations of kernel threads.
+"""Find suspicious processes: miners, shells on the network, programs in unusual places, and hidden processes.
 
-Scanning a process takes only a few system calls, unless it is suspicious. The scan cannot detect processes hidden by a
-kernel module, or scripts run by a harmless interpreter. It also misses a renamed miner that reads its pool from a file
-and uses a common port such as 443. Connections are matched only by port, because the scan never queries DNS.
+Scanning a process takes only a few system calls, unless it is suspicious. Connections are matched only by port, because
+the scan never queries DNS.
 """
 
 from __future__ import annotations
 
 import errno
+import hashlib
 import os
+import sys
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
 from ...errors import ConfigError
 from ...host.options import Kind, read
 from .. import commands
-from ..findings import Finding, Scan, create_finding, one_line
-from ..procfs import Owners, Proc
+from ..findings import Finding, Scan, one_line
+from ..network import Owners
+from ..procfs import Proc
 from ..slots import Quota
 from ..sockets import Socket, format_endpoint, is_loopback, is_private
-from . import kernel_threads, miners
+from . import hiding, miners, shells
+from .idle import IdleProcesses, read_cpu_time
+from .locations import TEMPORARY_DIRECTORIES, LocationChecker
 from .process_groups import Group, adjust_severity, make_finding, parse_user
+from .signs import Process, Sign, get_kind
 
-TEMPORARY_DIRECTORIES = ("/tmp", "/var/tmp", "/dev/shm", "/run/shm", "/run/user", "/run/lock")  # noqa: S108 - only scanned
-"""Temporary directories in which no program is installed."""
 MAX_NAMESPACES = 128
 """Maximum number of other network namespaces, such as those of containers, to scan; each takes up to 10 ms of CPU."""
 MAX_NAMED_BLIND_SPOTS = 20
 """Maximum number of blind spots that name a process."""
+MIN_MINER_SECONDS = 10
+"""A process that has used this much CPU time, and half a core on average, is busy enough to be a miner."""
 
-_DELETED = " (deleted)"
-_MEMFD = "/memfd:"
-# Until it calls exec, a container's first runc process runs from a copy of itself in memory (CVE-2019-5736).
-_RUNC_EXE, _RUNC_NAME_PREFIX = "/memfd:runc_cloned:/proc/self/exe (deleted)", "runc:["
 # fmt: off
 _TEXT_TOOLS = frozenset(f"/usr/bin/{name}" for name in (
     "grep", "egrep", "rg", "ag", "less", "more", "vi", "vim", "vim.basic", "vim.tiny", "nvim", "nano", "sed", "mawk",
@@ -92,20 +95,32 @@ class Options(NamedTuple):
         )
 
 
-def scan(proc: Proc, options: Options) -> Scan:
-    """Scan every process and its connections. Identical processes are grouped into one finding."""
+def scan(proc: Proc, options: Options, suspects: Sequence[int] = (), idle: Optional[IdleProcesses] = None) -> Scan:
+    """Scan every process and its connections. Identical processes are grouped into one finding.
+
+    Args:
+        suspects: process IDs to probe in addition to the most recent ones, because /proc may not list them.
+        idle: the processes to skip if they have not run.
+    """
     scanner = _ProcessScanner(proc, options)
     try:
         pids = proc.pids()
+        unlisted = hiding.find_unlisted(proc, {*hiding.list_recent_pids(proc), *suspects}, pids)
     except OSError as error:
         return Scan([], [f"{proc.root} cannot be listed: {error.strerror}."])
     if "1" not in pids:
         scanner.add_blind_spot("Process 1 is hidden. Run the scan as root, and mount /proc without hidepid.")
     for pid in pids:
-        scanner.scan_process(pid)
-    scanner.scan_mounts()
+        scanner.scan_unless_idle(pid, idle) if idle else scanner.scan_process(pid)
+    for pid in unlisted:
+        scanner.scan_process(pid, Sign("process.hidden", "The process exists, but /proc does not list it."))
     scanner.scan_connections()
-    return Scan(scanner.findings(), scanner.blind_spots)
+    findings = scanner.finish()
+    try:
+        findings += hiding.find_covering_mounts(proc)
+    except OSError as error:
+        scanner.add_blind_spot(f"{proc.root}/self/mountinfo cannot be read: {error.strerror}.")
+    return Scan(findings, scanner.blind_spots)
 
 
 class _ProcessScanner:
@@ -114,11 +129,13 @@ class _ProcessScanner:
         self._proc = proc
         self._options = options
         self._ancestry = proc.ancestry()
+        self._locations = LocationChecker(proc, options.temporary_directories)
+        self._shells = shells.ShellChecker(proc)
+        self._kernel_threads = hiding.KernelThreads(proc)
         self._groups: dict[tuple[str, ...], Group] = {}
         self._quota = Quota(self.blind_spots)
-        self._mount_findings: list[Finding] = []
-        self._programs: dict[str, list[tuple[str, str]]] = {}
-        self._harmless: set[tuple[str, bytes, bytes]] = set()
+        self._named_like_miners: dict[str, Group] = {}
+        self._harmless: set[tuple[str, str, bytes]] = set()
         self._networks: dict[str, str] = {}
 
     def add_blind_spot(self, message: str) -> None:
@@ -130,27 +147,57 @@ class _ProcessScanner:
         has_room = len(self.blind_spots) < MAX_NAMED_BLIND_SPOTS or message in self.blind_spots
         self.add_blind_spot(message if has_room else f"{problem}: more processes")
 
-    def findings(self) -> list[Finding]:
-        return [*(make_finding(key, group) for key, group in self._groups.items()), *self._mount_findings]
+    def finish(self) -> list[Finding]:
+        for process, sign in self._shells.check_pipes():
+            self._flag(process, sign)
+        return [make_finding(key, group) for key, group in self._groups.items()]
 
-    def scan_process(self, pid: str) -> None:
-        """Scan one process. Skip it if it has exited or belongs to the kernel."""
+    def scan_unless_idle(self, pid: str, idle: IdleProcesses) -> None:
+        cpu_time, known = read_cpu_time(pid), idle.previous.get(pid)
+        with suppress(OSError):
+            # Another process can delete the executable.
+            if known and known[0] == cpu_time > 0 and self._proc.read_link(f"{pid}/exe") == known[1]:
+                idle.current[pid] = known
+                self._networks.setdefault(known[2], pid)
+                return
+        if harmless := self.scan_process(pid):
+            idle.current[pid] = (cpu_time, sys.intern(harmless[0]), sys.intern(harmless[1]))
+
+    def scan_process(self, pid: str, *known_signs: Sign) -> Optional[tuple[str, str]]:
+        """Scan one process. Return its executable and its network namespace if it is harmless until it runs again."""
         proc = self._proc
         try:
             exe = self._read_executable_path(pid)
-            name = proc.read(f"{pid}/comm", 64)
+            name = proc.read_name(pid)
             command = proc.read_command(pid)
+            process = Process(pid, exe, name, command, get_kind(exe, command))
         except FileNotFoundError:
             self._scan_live_thread(pid)
-            return
+            return None
         except ProcessLookupError:
-            return
+            return None
         except OSError as error:
             self.add_blind_spot(f"Processes cannot be read: {error.strerror}.")
-            return
-        if self._is_suspicious(exe, name, command):
-            self._apply_rules(pid, exe, os.fsdecode(name).rstrip("\n"), command)
-        self._record_network_namespace(pid)
+            return None
+        signs = list(known_signs)
+        # Whether a shell is harmless also depends on the processes at the other end of its pipes.
+        is_final = (
+            process.kind not in ("shell", "relay", "downloader") and 0 < len(process.command) <= commands.MAX_ARGUMENTS
+        )
+        for check in (self._locations.check, self._check_text, self._check_environment, self._check_descriptors):
+            try:
+                for sign in check(process):
+                    signs.append(sign)  # noqa: PERF402 - keeps the signs before an error
+            except (OSError, LookupError, ValueError):
+                is_final = False  # The process has exited, or blocks a read.
+        for sign in signs:
+            group = self._flag(process, sign)
+            if group and sign.rule == "process.miner_name":
+                self._named_like_miners[pid] = group
+                if self._has_second_sign(process, signs):
+                    group.severity = "critical"
+        network = self._record_network_namespace(pid)
+        return (exe, network) if is_final and not signs and 0 < len(exe) < 256 and network else None
 
     def _read_executable_path(self, pid: str) -> str:
         """Return the path of the program, or "" if it cannot be read; the other checks continue."""
@@ -163,7 +210,7 @@ class _ProcessScanner:
             # The kernel cannot return a path longer than a page. Any user can create one with nested directories.
             if error.errno != errno.ENAMETOOLONG:
                 raise
-            name = os.fsdecode(self._proc.read(f"{pid}/comm", 64)).rstrip("\n")
+            name = self._proc.read_name(pid)
             self._add_named_blind_spot("The path of a program is too long to be read", f"process named {name}")
         return ""
 
@@ -177,168 +224,135 @@ class _ProcessScanner:
         if thread:
             self.scan_process(thread)
 
-    def _is_suspicious(self, exe: str, name: bytes, command: bytes) -> bool:
-        """Return whether any rule may match. Cached, because hosts run the same programs many times."""
-        cache_key = (exe, name, command)
-        if cache_key in self._harmless:
-            return False
-        names, process_name = self._options.names, os.fsdecode(name).rstrip("\n")
-        program, title = exe.rpartition("/")[2], _get_title(command)
-        if (
-            self._match_path_rules(exe)
-            or _is_loader(program)
-            or any(names.match(text) for text in (process_name, program, _get_invoked_name(title)))
-            or kernel_threads.is_kernel_thread_name(process_name)
-            or kernel_threads.is_kernel_thread_name(title)
-            or self._options.arguments.match(command)
-            or commands.is_too_long(command)
-        ):
-            return True
-        if len(command) < 4096 and len(exe) < 512 and len(self._harmless) < 4096:
-            self._harmless.add(cache_key)
-        return False
-
-    def _apply_rules(self, pid: str, exe: str, name: str, command: bytes) -> None:
-        for rule, summary in self._match_path_rules(exe):
-            is_runc = rule == "process.memfd_executable" and exe == _RUNC_EXE and name.startswith(_RUNC_NAME_PREFIX)
-            self._flag(rule, pid, exe, name, summary, severity="low" if is_runc else None)
-        if _is_loader(exe.rpartition("/")[2]):
-            self._check_loader_arguments(pid, exe, name, command)
-        self._check_names(pid, exe, name, _get_title(command))
-        if pid not in self._ancestry:
-            match = self._options.arguments.match(command)
-            if match and not (exe in _TEXT_TOOLS and not self._proc.get_path_scope(pid)):
-                self._flag("process.miner_arguments", pid, exe, name, "Mining arguments found.", {"matched": match})
+    def _check_text(self, process: Process) -> list[Sign]:
+        """Check the names and the arguments. Cached, because hosts run the same programs many times."""
+        pid, exe, name, command, _kind = process
+        if (exe, name, command) in self._harmless:
+            return []
+        names, program, title = self._options.names, exe.rpartition("/")[2], _get_title(command)
+        signs = list(self._check_loader_arguments(process)) if _is_loader(program) else []
+        if hit := names.match(name) or names.match(program) or names.match(_get_invoked_name(title)):
+            signs.append(Sign("process.miner_name", f"Process name matches a miner: {hit}.", hit, "low"))
+        if claimed := self._kernel_threads.find_imitated_name(process, title):
+            summary = f"The process is disguised as a kernel thread: {claimed}."
+            signs += [Sign("process.kernel_thread_imitation", summary, claimed)] * self._is_user_program(process)
+        match = self._options.arguments.match(command)
+        if match and pid not in self._ancestry and not (exe in _TEXT_TOOLS and not self._proc.get_path_scope(pid)):
+            signs.append(Sign("process.miner_arguments", "Mining arguments found.", match))
         if commands.is_too_long(command):
             self._add_named_blind_spot("A command line is too long to be scanned completely", exe or name)
+        elif not (signs or claimed or match) and len(command) + len(exe) < 4096 and len(self._harmless) < 512:
+            self._harmless.add((exe, name, command))
+        return signs
 
-    def _match_path_rules(self, exe: str) -> list[tuple[str, str]]:
-        """Return the rules that match the program's path. Cached, because hosts run the same programs many times."""
-        if exe in self._programs:
-            return self._programs[exe]
-        matches = []
-        if exe.startswith(_MEMFD) and exe.endswith(_DELETED):
-            matches.append(("process.memfd_executable", "The executable exists only in memory."))
-        elif exe.endswith(_DELETED):
-            # Do not check whether the suffix is part of the real name: a user's file system can block forever.
-            matches.append(("process.deleted_executable", "The executable was deleted."))
-        if exe.startswith(self._options.temporary_directories):
-            matches.append(("process.temporary_executable", "The executable is in a temporary directory."))
-        if len(exe) < 256 and len(self._programs) < 4096:
-            self._programs[exe] = matches
-        return matches
+    def _check_environment(self, process: Process) -> Iterator[Sign]:
+        environment = self._proc.read_command(process.pid, "environ")
+        if b"LD_" in environment:
+            yield from self._locations.check_environment(environment)
+        if process.kind == "shell" and b"HISTFILE=/dev/null\0" in environment:
+            yield Sign("process.no_history", "The shell discards its history.")
 
-    def _check_loader_arguments(self, pid: str, exe: str, name: str, command: bytes) -> None:
+    def _check_descriptors(self, process: Process) -> Iterable[Sign]:
+        # A copy of a shell can have any name. In these directories, the comparison with the packages finds the copy.
+        is_checked = process.kind in shells.KINDS or not process.exe.startswith(("/usr/bin/", "/usr/sbin/"))
+        return self._shells.check(process) if is_checked else ()
+
+    def _check_loader_arguments(self, process: Process) -> Iterator[Sign]:
         """Apply the path and name rules to a program that was started through the dynamic loader."""
-        for argument in command[:65536].split(b"\0", 9)[1:9]:
-            path = os.fsdecode(argument)
-            if path.startswith(self._options.temporary_directories):
+        for path in process.arguments[:8]:
+            if self._locations.is_temporary(path):
                 summary = "The dynamic loader runs a program from a temporary directory."
-                self._flag("process.temporary_executable", pid, exe, name, summary, {"matched": path})
-            elif self._options.names.match(path.rpartition("/")[2]):
-                self._flag("process.miner_name", pid, exe, name, "Process name matches a miner.", {"matched": path})
+                yield Sign("process.temporary_executable", summary, path)
+            if self._options.names.match(path.rpartition("/")[2]):
+                yield Sign("process.miner_name", "Process name matches a miner.", path, "low")
 
-    def _check_names(self, pid: str, exe: str, name: str, title: str) -> None:
-        names = self._options.names
-        hit = names.match(name) or names.match(exe.rpartition("/")[2]) or names.match(_get_invoked_name(title))
-        if hit:
-            self._flag("process.miner_name", pid, exe, name, f"Process name matches a miner: {hit}.", {"matched": hit})
-        claimed = next((text for text in (name, title) if kernel_threads.is_kernel_thread_name(text)), None)
-        if claimed is not None and self._imitates_kernel_thread(pid, exe, name):
-            summary = f"The process is disguised as a kernel thread: {claimed}."
-            self._flag("process.kernel_thread_imitation", pid, exe, name, summary, {"matched": claimed})
+    def _has_second_sign(self, process: Process, signs: list[Sign]) -> bool:
+        """Return whether more than its name suggests that a process is a miner."""
+        if any(sign.rule != "process.miner_name" for sign in signs) or self._options.arguments.match(
+            process.command, 1
+        ):
+            return True
+        with suppress(OSError, LookupError, ValueError):
+            seconds = self._proc.read_cpu_seconds(process.pid)
+            return seconds >= max(MIN_MINER_SECONDS, self._proc.read_age(process.pid) / 2)
+        return False
 
-    def _imitates_kernel_thread(self, pid: str, exe: str, name: str) -> bool:
-        """Confirm the imitation. A program that the kernel starts keeps a kernel thread's name until it calls exec."""
-        proc = self._proc
-        try:
-            if proc.is_kernel_thread(pid) or proc.read(f"{pid}/comm", 64).rstrip(b"\n") != os.fsencode(name):
-                return False
-            return not exe or proc.read_link(f"{pid}/exe") == exe
-        except (OSError, IndexError, ValueError):
-            return False
+    def _is_user_program(self, process: Process) -> bool:
+        """Confirm an imitation. A program that the kernel starts keeps a kernel thread's name until it calls exec."""
+        proc, pid = self._proc, process.pid
+        with suppress(OSError, IndexError, ValueError):
+            with suppress(BlockingIOError):
+                if proc.is_kernel_thread(pid):
+                    return False
+            return proc.read_name(pid) == process.name and (
+                not process.exe or proc.read_link(f"{pid}/exe") == process.exe
+            )
+        return False
 
-    def _flag(
-        self,
-        rule: str,
-        pid: str,
-        exe: str,
-        name: str,
-        summary: str,
-        extra: Optional[dict[str, Any]] = None,
-        severity: Optional[str] = None,
-    ) -> Optional[Group]:
-        proc = self._proc
+    def _flag(self, process: Process, sign: Sign) -> Optional[Group]:
+        proc, pid, exe = self._proc, process.pid, process.exe
         try:
             uid = str(proc.read_uid(pid))
             if uid == "0" and exe and proc.read_link(f"{pid}/exe") != exe:
                 uid = "unknown"  # The process may have executed a setuid program since its path was read.
         except (OSError, KeyError, IndexError, ValueError):
             uid = "unknown"
-        location, program = proc.get_path_scope(pid), exe or f"process named {name}"
-        key = (rule, location, program, uid)
+        location, program = proc.get_path_scope(pid), exe or f"process named {process.name}"
+        severity = sign.severity or adjust_severity(sign.rule, location, sign.matched)
+        if sign.rule == "process.library_hijack":
+            program = sign.matched  # All children inherit the variable, so the library is the subject.
+        key = (sign.rule, location, program, uid, sign.matched, self._identify(process, sign))
         group = self._groups.get(key)
         if group is None:
             if not self._quota.admit(parse_user(uid)):
                 return None
             subject = f"{location}: {program}" if location else program
-            evidence = {"exe": exe, **proc.describe(pid), **(extra or {})}
-            group = self._groups[key] = Group(severity or adjust_severity(rule, location), summary, subject, evidence)
+            evidence = {"exe": exe, **proc.describe(pid), **({"matched": sign.matched} if sign.matched else {})}
+            group = self._groups[key] = Group(severity, sign.summary, subject, evidence)
+            group.unless_packaged = () if location else sign.unless_packaged
             self._quota.charge(make_finding(key, group))
+        group.raise_severity(sign.rule, severity)
         group.pids[int(pid.partition("/")[0])] = None
         container = proc.find_container(pid) if location == "container" else ""
         if container:
             group.containers[container] = None
         return group
 
-    def _record_network_namespace(self, pid: str) -> None:
-        if "self" not in self._networks:
-            try:
-                self._networks["self"] = self._proc.read_link("self/ns/net")
-            except OSError:
-                self._networks["self"] = ""
-        if self._networks["self"]:
-            try:
-                self._networks.setdefault(self._proc.read_link(f"{pid}/ns/net"), pid)
-            except OSError:
-                return
+    def _identify(self, process: Process, sign: Sign) -> str:
+        """Return a text that distinguishes two programs with the same path, such as two scripts of one interpreter."""
+        if sign.rule.endswith("_executable"):
+            status = self._proc.stat(process.pid, f"{process.pid}/exe")
+            return str(status.st_size) if status else ""
+        is_script = process.kind in shells.KINDS and sign.rule != "process.library_hijack"
+        if not is_script and sign.rule != "process.miner_arguments":
+            return ""
+        return hashlib.sha256(os.fsencode(commands.format_command(process.command))).hexdigest()
 
-    def scan_mounts(self) -> None:
-        """Find mounts that cover a process's directory in /proc and thereby hide the process."""
+    def _record_network_namespace(self, pid: str) -> str:
         try:
-            mounts = self._proc.list_pid_mounts()
-        except OSError as error:
-            self.add_blind_spot(f"{self._proc.root}/self/mountinfo cannot be read: {error.strerror}.")
-            return
-        points: dict[str, list[str]] = {}
-        for point, source in mounts:
-            points.setdefault(source, []).append(point)
-        summary = "A mount over the process's directory in /proc hides the process."
-        self._mount_findings += [
-            create_finding(
-                "process.hidden", f"{source} on {dirs[0]}", summary, {"mounted": source, "mount_points": dirs}, [source]
-            )
-            for source, dirs in points.items()
-        ]
+            network = self._proc.read_link(f"{pid}/ns/net")
+        except OSError:
+            return ""
+        self._networks.setdefault(network, pid)
+        return network
 
     def scan_connections(self) -> None:
         """Find connections to mining pool ports, from the host and from containers."""
-        own_namespace = self._networks.pop("self", "")
-        self._networks.pop(own_namespace, None)
-        other_pids = [pid for pid in self._networks.values() if self._proc.may_have_connections(f"{pid}/net")]
-        sockets, problems = self._proc.list_connections(self._options.ports)
+        self._networks.pop(self._record_network_namespace("self"), None)
+        other_pids = [pid for pid in self._networks.values() if self._proc.network.may_have_connections(f"{pid}/net")]
+        sockets, problems = self._proc.network.list_connections(self._options.ports)
         for problem in problems:
             self.add_blind_spot(problem)
         for pid in other_pids[: self._options.max_namespaces]:
             # Ignore read errors: they mean that the process and its network namespace no longer exist.
-            sockets += self._proc.list_connections(self._options.ports, f"{pid}/net")[0]
+            sockets += self._proc.network.list_connections(self._options.ports, f"{pid}/net")[0]
         if len(other_pids) > self._options.max_namespaces:
             self.add_blind_spot("Too many containers have connections. Raise processes.network_namespaces.")
         sockets = [sock for sock in dict.fromkeys(sockets) if not is_loopback(sock.peer)]
         if not sockets:
             return
         try:
-            owners = self._proc.find_socket_owners(sock.inode for sock in sockets)
+            owners = self._proc.network.find_socket_owners(sock.inode for sock in sockets)
         except OSError:
             owners = Owners({}, True, False)
         if (owners.permission_denied or owners.truncated) and len(owners.pid_by_inode) < len(sockets):
@@ -348,29 +362,33 @@ class _ProcessScanner:
 
     def _add_connection(self, socket: Socket, pid: Optional[str]) -> None:
         peer = format_endpoint(socket.peer, socket.peer_port)
-        private = is_private(socket.peer)
-        severity = "medium" if private else None
-        summary = f"The process is connected to a mining pool port: {socket.peer_port}."
-        exe, name = "", "unknown"
-        if pid is not None:
-            try:
-                name = os.fsdecode(self._proc.read(f"{pid}/comm", 64)).rstrip("\n")
-                exe = self._proc.read_link(f"{pid}/exe")
-            except OSError:
-                pid = pid if name != "unknown" else None
-        if pid is None:
+        severity = "medium" if is_private(socket.peer) else None
+        sign = Sign(
+            "process.pool_connection",
+            f"The process is connected to a mining pool port: {socket.peer_port}.",
+            peer,
+            severity,
+        )
+        if pid in self._named_like_miners:
+            self._named_like_miners[pid].severity = "critical"
+        if process := self._read_owner(pid):
+            if group := self._flag(process, sign):
+                group.evidence["peers"] = [peer]
+            return
+        key = (sign.rule, "", peer, str(socket.uid))
+        if key not in self._groups and self._quota.admit(socket.uid):
             user = self._proc.get_user_name(socket.uid)
-            key = ("process.pool_connection", "", peer, str(socket.uid))
-            if key not in self._groups and self._quota.admit(socket.uid):
-                self._groups[key] = Group(severity, summary, peer, {"peers": [peer], "user": user})
-                self._quota.charge(make_finding(key, self._groups[key]))
-            return
-        group = self._flag("process.pool_connection", pid, exe, name, summary, severity=severity)
-        if group is None:
-            return
-        if not private:
-            group.severity = None
-        group.peers[peer] = None
+            self._groups[key] = Group(severity, sign.summary, peer, {"peers": [peer], "user": user})
+            self._quota.charge(make_finding(key, self._groups[key]))
+
+    def _read_owner(self, pid: Optional[str]) -> Optional[Process]:
+        process = None
+        with suppress(OSError):
+            if pid is not None:
+                process = Process(pid, "", self._proc.read_name(pid), b"")
+                exe = self._proc.read_link(f"{pid}/exe")
+                process = Process(pid, exe, process.name, self._proc.read_command(pid), get_kind(exe))
+        return process
 
 
 def _get_title(command: bytes) -> str:

@@ -10,38 +10,13 @@ Not scanned: /var/spool/anacron, which contains only the times of the last runs.
 from __future__ import annotations
 
 from ..inventory import Inventory, Reader, empty_inventory, merge
-from . import accounts, units
-
-CRON_FILES = ("/etc/crontab", "/etc/anacrontab", "/etc/cron.allow", "/etc/cron.deny")
-CRON_DIRECTORIES = (
-    "/etc/cron.d",
-    "/etc/cron.hourly",
-    "/etc/cron.daily",
-    "/etc/cron.weekly",
-    "/etc/cron.monthly",
-    "/etc/cron.yearly",
-    "/var/spool/cron",
-    "/var/spool/cron/crontabs",
-    "/var/spool/cron/tabs",
-)
-AT_FILES = ("/etc/at.allow", "/etc/at.deny")
-AT_DIRECTORIES = ("/var/spool/cron/atjobs", "/var/spool/atjobs", "/var/spool/at")
+from . import accounts, places, units
 
 
 def scan(reader: Reader) -> Inventory:
     """Return every scheduled job on this host, keyed by file path."""
     inventory = empty_inventory()
-    for path in CRON_FILES:
-        reader.add_file(inventory, path, "schedule.cron")
-    for path in CRON_DIRECTORIES:
-        reader.add_directory(inventory, path, "schedule.cron")
-        if path.startswith("/var/spool/"):
-            # Users can fill this directory beyond the limit of a listing, by killing crontab while it writes.
-            reader.add_file(inventory, f"{path}/root", "schedule.cron")
-    for path in AT_FILES:
-        reader.add_file(inventory, path, "schedule.at")
-    for path in AT_DIRECTORIES:
-        reader.add_directory(inventory, path, "schedule.at", _is_at_job)
+    places.scan(reader, inventory, "schedule.")
     all_units = reader.run_once(units.scan)
     timer_units = {path: item for path, item in all_units.items.items() if item.rule == units.TIMER}
     return merge(
@@ -49,8 +24,3 @@ def scan(reader: Reader) -> Inventory:
         Inventory(timer_units, all_units.blind_spots, all_units.unscanned_paths),
         reader.run_once(accounts.read).read_errors,
     )
-
-
-def _is_at_job(name: str) -> bool:
-    """Return whether atd could run the file. This excludes the sequence counter and running jobs (queue "=")."""
-    return name != ".SEQ" and not name.startswith("=")

@@ -6,18 +6,21 @@
 from __future__ import annotations
 
 import os
+import re
 import socket
 from pathlib import Path
 from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, Scan
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs import Owners, Proc
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.network import Network, Owners
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs import Proc
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import listeners
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.listeners import (
-    DEFAULTS,
     Options,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.signs import get_kind
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sockets import Socket
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 from unit.detection.proc_tree import ID, Tree
 
@@ -45,23 +48,42 @@ def scan_single_finding(tree: Tree, *allowed: dict[str, Any], **kwargs: Any) -> 
     return result.findings[0]
 
 
-def test_built_in_entries_need_no_process_lookup(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    for inode, (protocol, port, _reason) in enumerate(DEFAULTS, start=1):
-        tree.socket(protocol, ("0.0.0.0", port), inode)
-        tree.socket(f"{protocol}6", ("::", port), inode + 100)
-    monkeypatch.setattr(Proc, "find_socket_owners", None)
-    assert scan(tree) == Scan([], [])
+def test_a_well_known_port_alone_is_not_allowed(tree: Tree) -> None:
+    tree.process(60, "nc", NC, sockets=[1])
+    tree.socket("tcp", ("0.0.0.0", 22), 1)
+    assert scan_single_finding(tree).unless_packaged == ()
 
 
-def test_all_listeners_are_reported_without_built_in_entries(tree: Tree) -> None:
-    for inode, (protocol, port, _reason) in enumerate(DEFAULTS, start=1):
-        tree.socket(protocol, ("0.0.0.0", port), inode)
-    assert len(scan(tree, defaults=False).findings) == len(DEFAULTS)
+def test_ipv4_and_ipv6_are_one_finding_that_the_baseline_can_record(tree: Tree) -> None:
+    tree.process(60, "nc", NC, sockets=[1, 2])
+    tree.socket("tcp", ("0.0.0.0", 4444), 1)
+    tree.socket("tcp6", ("::", 4444), 2)
+    known = [listeners.get_identity(scan_single_finding(tree).key)]
+    assert listeners.scan(tree.proc(), make_options(), known) == Scan([], [])
+    tree.socket("tcp", ("0.0.0.0", 4445), 1)
+    assert [finding.evidence["port"] for finding in listeners.scan(tree.proc(), make_options(), known).findings] == [
+        4445
+    ]
 
 
-def test_allowed_tcp_port_does_not_allow_the_udp_port(tree: Tree) -> None:
-    tree.socket("udp", ("0.0.0.0", 22), 1)
-    assert scan_single_finding(tree).subject == "udp 0.0.0.0:22 an unknown program"
+@pytest.mark.parametrize(("uid", "defaults", "is_exception"), [(0, True, True), (33, True, False), (0, False, False)])
+def test_only_the_sshd_of_root_may_use_any_port(tree: Tree, uid: int, defaults: bool, is_exception: bool) -> None:
+    tree.process(60, "sshd", "/usr/sbin/sshd", uid=uid, sockets=[1])
+    tree.socket("tcp", ("0.0.0.0", 2222), 1, uid=uid)
+    assert ("openssh-server" in scan_single_finding(tree, defaults=defaults).unless_packaged) == is_exception
+
+
+def test_every_known_listener_is_an_exception_for_its_packages() -> None:
+    count = 0
+    for path, packages, ports in map(str.split, listeners.KNOWN_LISTENERS.strip().splitlines()):
+        assert get_kind(path) not in ("shell", "interpreter", "relay"), path
+        for protocol, _slash, port in (entry.partition("/") for entry in ports.split(",")):
+            number = int(port.partition("-")[0].replace("*", "") or 1)
+            program = re.sub(r"\[(.)[^]]*\]", r"\1", path)
+            exception = listeners.find_exception(program, Socket(protocol, bytes(4), number, bytes(4), 0, 0, 1))
+            assert exception[1:] == tuple(packages.split(",")), path
+            count += 1
+    assert count >= 117
 
 
 @pytest.mark.parametrize(
@@ -74,7 +96,7 @@ def test_listener_with_its_process(tree: Tree, table: str, address: str, shown: 
     finding = scan_single_finding(tree)
     assert (finding.rule, finding.severity) == ("listener.unexpected", "high")
     assert finding.subject == f"tcp {shown} {NC}"
-    assert finding.key == ("tcp", address, "4444", NC, "33")
+    assert finding.key == ("tcp", "*", "4444", NC, "33")
     evidence = finding.evidence
     assert (evidence["pid"], evidence["user"], evidence["command"]) == (60, "www", "nc -l 4444")
 
@@ -183,7 +205,7 @@ def test_expired_entry_allows_nothing(tree: Tree) -> None:
 def test_blind_spots_are_reported(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     (tree.root / "net" / "udp").unlink()
     tree.socket("tcp", ("0.0.0.0", 4444), 500)
-    monkeypatch.setattr(Proc, "find_socket_owners", lambda *_arguments: Owners({}, True, True))
+    monkeypatch.setattr(Network, "find_socket_owners", lambda *_arguments: Owners({}, True, True))
     result = scan(tree)
     assert result.findings[0].subject == "tcp 0.0.0.0:4444 an unknown program"
     assert [text.partition(" ")[0].rpartition("/")[2] for text in result.blind_spots] == ["udp", "Cannot", "Cannot"]

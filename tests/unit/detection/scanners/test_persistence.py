@@ -12,14 +12,15 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import MAX_FILE_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import accounts, persistence
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
+    accounts,
+    persistence,
+    privileges,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.accounts import Account, parse
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.persistence import (
     KEYS,
-    PROFILE,
-    SETUID,
     SUDOERS,
-    UID0,
     Options,
     parse_key_file_patterns,
 )
@@ -28,6 +29,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.errors import
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.detection.tree import PASSWD, Tree
+
+PROFILE, SETUID, UID0 = "persistence.profile", "persistence.setuid", "persistence.uid0"
 
 
 @pytest.fixture
@@ -85,7 +88,7 @@ def test_private_keys_are_not_read(tree: Tree) -> None:
         ("AuthorizedKeysFile /etc/keys/all", "/etc/keys/all"),
     ],
 )
-@pytest.mark.parametrize("config", [persistence.SSHD_CONFIG, f"{persistence.SSHD_DIRECTORY}/x.conf"])
+@pytest.mark.parametrize("config", ["/etc/ssh/sshd_config", "/etc/ssh/sshd_config.d/x.conf"])
 def test_keys_are_found_where_sshd_reads_them(tree: Tree, setting: str, path: str, config: str) -> None:
     tree.file(config, f"# AuthorizedKeysFile /etc/no\n{setting}\n")
     tree.file(path)
@@ -126,7 +129,7 @@ def test_subdirectories_of_a_nested_directory_are_scanned(tree: Tree, directorie
 
 
 def test_too_many_subdirectories_are_a_blind_spot(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(persistence, "MAX_DIRECTORIES", 2)
+    monkeypatch.setattr(privileges, "MAX_DIRECTORIES", 2)
     for number in range(3):
         tree.file(f"/tmp/{number}/x", "s", 0o4755)
     inventory = tree.scan_all()

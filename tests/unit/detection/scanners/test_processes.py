@@ -76,8 +76,8 @@ def test_clean_host_has_no_findings(tree: Tree) -> None:
 def test_miner_by_name(tree: Tree, comm: str, exe: str, command: list[str]) -> None:
     tree.process(60, comm, exe, command, uid=33)
     finding = scan_single_finding(tree)
-    assert (finding.rule, finding.severity, finding.subject) == ("process.miner_name", "critical", exe)
-    assert finding.key == ("", exe, "33")
+    assert (finding.rule, finding.severity, finding.subject) == ("process.miner_name", "low", exe)
+    assert finding.key[:3] == ("", exe, "33")
     assert finding.evidence["pids"] == [60]
     assert (finding.evidence["user"], finding.evidence["exe"]) == ("www", exe)
 
@@ -135,9 +135,53 @@ def test_program_in_memory(tree: Tree) -> None:
     )
 
 
-def test_container_runtime_copies_itself_to_memory(tree: Tree) -> None:
-    tree.process(60, "runc:[2:INIT]", "/memfd:runc_cloned:/proc/self/exe (deleted)", ["runc", "init"])
-    assert (scan_single_finding(tree).rule, scan_single_finding(tree).severity) == ("process.memfd_executable", "low")
+@pytest.mark.parametrize(
+    ("uid", "parent", "uptime", "severity"),
+    [
+        (0, "/usr/bin/crun", 10, "low"),
+        (33, "/usr/bin/crun", 10, "critical"),
+        (0, "/home/ada/crun", 10, "critical"),
+        (0, "/usr/bin/bash", 10, "critical"),
+        (0, "/usr/bin/crun", 900, "critical"),
+    ],
+)
+def test_only_a_starting_runtime_may_run_from_memory(
+    tree: Tree, uid: int, parent: str, uptime: int, severity: str
+) -> None:
+    (tree.root / "uptime").write_text(f"{uptime} 0")
+    tree.process(59, "parent", parent, ["parent"])
+    tree.process(60, "runc:[2:INIT]", "/memfd:runc_cloned:/proc/self/exe (deleted)", ["runc"], ppid=59, uid=uid)
+    assert scan_single_finding(tree).severity == severity
+
+
+@pytest.mark.parametrize(("name", "arguments"), [("/tmp/ddgs", []), ("/opt/claymore", ["-o", "a.pool.example:3333"])])
+def test_a_second_sign_confirms_the_name_of_a_miner(tree: Tree, name: str, arguments: list[str]) -> None:
+    tree.process(60, "a", name, ["a", *arguments])
+    assert ("process.miner_name", "critical") in {(one.rule, one.severity) for one in scan(tree).findings}
+
+
+def test_two_miners_under_one_interpreter_are_two_findings(tree: Tree) -> None:
+    for pid in (60, 61):
+        tree.process(pid, "python3", "/usr/bin/python3", ["python3", f"/opt/{pid}.py", "--donate-level", "1"])
+    assert len({finding.fingerprint for finding in scan(tree).findings}) == 2
+
+
+def test_kernel_threads_of_this_host_define_the_imitated_names(tree: Tree) -> None:
+    tree.process(60, "zfs_flush3", "/opt/a", ["a"])
+    assert scan(tree).findings == []
+    (tree.process(2, "kthreadd", None, flags=0x200000) / "task/2").mkdir()
+    (tree.root / "2/task/2/children").write_text("3 ")
+    tree.process(3, "zfs_flush0", None, ppid=2, flags=0x200000)
+    assert scan_single_finding(tree).rule == "process.kernel_thread_imitation"
+
+
+def test_legitimate_programs_of_a_public_list_cause_no_alert(tree: Tree) -> None:
+    lines = (Path(__file__).parents[1] / "legitimate_programs.txt").read_text().splitlines()
+    programs = [line.split("\t") for line in lines if not line.startswith("#")]
+    for pid, (exe, name) in enumerate(programs, 100):
+        tree.process(pid, name, exe, [exe])
+    assert len(programs) >= 300
+    assert [(one.rule, one.subject) for one in scan(tree).findings if one.severity not in ("info", "low")] == []
 
 
 @pytest.mark.parametrize("directory", ["/tmp", "/var/tmp", "/dev/shm", "/run/user/1000", "/dev/shm/.x"])
@@ -161,7 +205,7 @@ def test_program_in_a_temporary_directory_started_by_the_loader(tree: Tree) -> N
     [
         ("process.temporary_executable", "/tmp/a", "medium"),
         ("process.deleted_executable", "/a (deleted)", "low"),
-        ("process.miner_name", "/xmrig", "critical"),
+        ("process.miner_name", "/xmrig", "low"),
     ],
 )
 def test_path_in_a_container_is_less_severe(tree: Tree, rule: str, exe: str, severity: str) -> None:
@@ -171,7 +215,7 @@ def test_path_in_a_container_is_less_severe(tree: Tree, rule: str, exe: str, sev
     finding = scan_single_finding(tree)
     assert (finding.rule, finding.severity) == (rule, severity)
     assert finding.subject == f"container: {exe}"
-    assert finding.key == ("container", exe, "33")
+    assert finding.key[:3] == ("container", exe, "33")
     assert finding.evidence["containers"] == ["kubepods a123456789ab", "kubepods b123456789ab"]
     assert (finding.evidence["user"], finding.evidence["pid_in_container"]) == ("33", 7)
 
@@ -230,10 +274,11 @@ def test_connection_to_a_pool(tree: Tree) -> None:
     tree.process(60, "a", "/opt/a", ["a"], sockets=[500, 501], uid=33)
     tree.socket("tcp", ("10.0.0.1", 41000), 500, peer=PEER)
     tree.socket("tcp6", ("2001:db8::5", 41001), 501, peer=("2001:db8::1", 14444), state="02")
-    finding = scan_single_finding(tree)
-    assert (finding.rule, finding.severity, finding.subject) == ("process.pool_connection", "high", "/opt/a")
-    assert finding.key == ("", "/opt/a", "33")
-    assert finding.evidence["peers"] == ["203.0.113.9:3333", "[2001:db8::1]:14444"]
+    findings = scan(tree).findings
+    assert {(one.rule, one.severity, one.subject) for one in findings} == {
+        ("process.pool_connection", "high", "/opt/a")
+    }
+    assert [one.evidence["peers"] for one in findings] == [["203.0.113.9:3333"], ["[2001:db8::1]:14444"]]
 
 
 def test_connection_to_a_private_address_is_less_severe(tree: Tree) -> None:
@@ -241,7 +286,7 @@ def test_connection_to_a_private_address_is_less_severe(tree: Tree) -> None:
     tree.socket("tcp", ("10.0.0.1", 41000), 500, peer=("10.1.2.3", 4444))
     assert scan_single_finding(tree).severity == "medium"
     tree.socket("tcp", ("10.0.0.1", 41001), 501, peer=PEER)
-    assert scan_single_finding(tree).severity == "high"
+    assert [finding.severity for finding in scan(tree).findings] == ["medium", "high"]
 
 
 def test_connection_without_a_process(tree: Tree) -> None:
@@ -309,7 +354,7 @@ def test_blind_spots_are_reported(tree: Tree, tmp_path: Path) -> None:
     (tree.root / "net" / "tcp").unlink()
     (tree.root / "50" / "mountinfo").unlink()
     blind_spots = scan(tree).blind_spots
-    assert ["Process 1 is hidden" in blind_spots[0], "mountinfo" in blind_spots[1], "net/tcp" in blind_spots[2]] == [
+    assert ["Process 1 is hidden" in blind_spots[0], "net/tcp" in blind_spots[1], "mountinfo" in blind_spots[2]] == [
         True,
         True,
         True,

@@ -11,9 +11,6 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
-    schedules as scheduled,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
     units,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.units import TIMER, UNIT
@@ -54,7 +51,7 @@ def test_mode_of_cron_directories_is_recorded(tree: Tree) -> None:
     assert (item.kind, item.mode) == ("folder", 0o777)
 
 
-@pytest.mark.parametrize("directory", scheduled.AT_DIRECTORIES)
+@pytest.mark.parametrize("directory", ["/var/spool/cron/atjobs", "/var/spool/atjobs", "/var/spool/at"])
 def test_at_jobs_are_found_but_not_the_counter_and_running_jobs(tree: Tree, directory: str) -> None:
     for name in (".SEQ", "a0000101c0ffee", "=0000101c0ffee", ".hidden"):
         tree.file(f"{directory}/{name}")

@@ -1,0 +1,75 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare programs and libraries with the package database."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+
+from ..findings import Finding, Scan, create_finding
+from ..inventory import Reader
+from ..packages import Database
+
+_LIBRARY_DIRECTORIES = (
+    "/lib64",
+    "/usr/lib64",
+    "/usr/lib",
+    f"/usr/lib/{os.uname().machine}-linux-gnu",
+    f"/lib/{os.uname().machine}-linux-gnu",
+)
+_SYSTEM_DIRECTORIES = ("/bin/", "/sbin/", "/lib", "/usr/bin/", "/usr/sbin/", "/usr/lib")
+_LOCAL_DIRECTORIES = ("/usr/local/bin", "/usr/local/sbin")
+_COMMANDS = "cat crontab find id last ls lsof netstat passwd ps ss ssh sshd su sudo systemctl top w who"
+"""Commands that see passwords or would reveal an intruder. A file in /usr/local takes their place in PATH."""
+
+
+def scan(reader: Reader, since: float, modified: Collection[str]) -> Scan:
+    """Check the programs, PAM modules and NSS libraries that changed after `since`, in seconds since the epoch.
+
+    Call this after the scan for setuid files, which has read the change times of the programs. Unlike the modification
+    time, touch cannot set the change time.
+
+    Args:
+        modified: further paths to check, from the sweep.
+    """
+    database = reader.run_once(Database)
+    if not database.kind:
+        return Scan([], [])
+    times = {**reader.change_times, **dict(_list_libraries(reader))}
+    recent = [path for path, time in times.items() if time > since and _needs_package(path)]
+    findings = []
+    for path, verdict in database.look_up({*recent, *modified}).items():
+        if not verdict.is_intact and (verdict.package or path in times) and os.path.lexists(reader.root + path):
+            findings.append(_make_finding(path, verdict.package, database))
+    return Scan(findings, [])
+
+
+def _needs_package(path: str) -> bool:
+    directory, _slash, name = path.rpartition("/")
+    return path.startswith(_SYSTEM_DIRECTORIES) or (directory in _LOCAL_DIRECTORIES and name in _COMMANDS.split())
+
+
+def _list_libraries(reader: Reader) -> Iterator[tuple[str, float]]:
+    directories = set()
+    for path in _LIBRARY_DIRECTORIES:
+        with suppress(OSError):
+            directories.add(reader.resolve_path(path))
+    for directory in directories:
+        for parent, prefix in ((directory, "libnss_"), (f"{directory}/security", "")):
+            with suppress(OSError), os.scandir(reader.root + parent) as entries:
+                for entry in entries:
+                    if entry.name.startswith(prefix) and entry.is_file(follow_symlinks=False):
+                        yield f"{parent}/{entry.name}", entry.stat(follow_symlinks=False).st_ctime
+
+
+def _make_finding(path: str, package: str, database: Database) -> Finding:
+    rule, summary = "file.unpackaged", f"No package owns the new or changed file {path}."
+    if package:
+        rule, summary = "file.modified", f"{path} differs from the file in the package {package}."
+    key = [path, database.answers.get(path, [""])[0]]
+    if database.is_busy() or database.problems:
+        return create_finding(rule, path, f"{summary} The package database is busy or unreadable.", {}, key, "low")
+    return create_finding(rule, path, summary, {"package": package} if package else {}, key)

@@ -1,0 +1,149 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find programs, scripts and libraries that run from places where no program is installed."""
+
+from __future__ import annotations
+
+import os
+import re
+import stat
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Optional
+
+from ..procfs import Proc
+from .signs import DELETED, Process, Sign, get_kind
+
+# fmt: off
+TEMPORARY_DIRECTORIES = (
+    "/tmp", "/var/tmp", "/dev", "/run", "/var/cache", "/var/crash", "/var/log", "/var/mail", "/var/spool",  # noqa: S108
+    "/var/www", "/srv/www", "/srv/http", "/usr/share/nginx/html", "/usr/share/fonts",
+)
+"""Directories in which no program is installed. Any user or a service can write to most of them."""
+TOOL_DIRECTORIES = (
+    ".asdf", ".bun", ".cabal", ".cache/bazel", ".cache/go-build", ".cache/ms-playwright", ".cache/pre-commit",
+    ".cache/uv", ".cargo", ".conda", ".cursor-server", ".deno", ".docker/cli-plugins", ".dotnet", ".ghcup", ".gradle",
+    ".krew", ".linuxbrew", ".local/bin", ".local/lib", ".local/pipx", ".local/share/JetBrains", ".local/share/Steam",
+    ".local/share/flatpak", ".local/share/mise", ".local/share/nvim", ".local/share/pnpm", ".local/share/uv", ".npm",
+    ".nvm", ".pnpm", ".pulumi", ".pyenv", ".rbenv", ".rustup", ".rvm", ".sdkman", ".steam", ".terraform",
+    ".terraform.d", ".tfenv", ".tox", ".venv", ".volta", ".vscode", ".vscode-server",
+)
+"""Hidden directories in which the tools of developers install programs."""
+RUNTIMES = (
+    "/usr/bin/runc", "/usr/sbin/runc", "/usr/local/bin/runc", "/usr/local/sbin/runc", "/usr/bin/crun",
+    "/usr/local/bin/crun", "/usr/bin/lxc-attach", "/usr/bin/youki",
+)
+"""Container runtimes that run from a copy of themselves in memory, as a defense against CVE-2019-5736."""
+# fmt: on
+SYSTEM_DIRECTORIES = ("/usr/", "/bin/", "/sbin/", "/lib", "/snap/", "/nix/store/")
+MAX_RUNTIME_SECONDS = 60
+"""A container runtime needs its copy in memory only while it starts a container."""
+MAX_SCRIPT_SECONDS = 3600
+"""Installers and configuration management run scripts from /tmp, but not for longer than this."""
+
+_TEMPORARY = "process.temporary_executable"
+_VARIABLE = rb"(?:^|\0)(LD_PRELOAD|LD_AUDIT|LD_LIBRARY_PATH)=([^\0]+)"
+
+
+class LocationChecker:
+    """Checks the processes of one scan. Each of the `temporary_directories` has a trailing slash."""
+
+    def __init__(self, proc: Proc, temporary_directories: tuple[str, ...]) -> None:
+        self._proc, self._temporary = proc, temporary_directories
+        self._signs: dict[str, Optional[Sign]] = {}
+
+    def check(self, process: Process) -> list[Sign]:
+        """Return the signs in the path of the executable or of the script. Raises OSError."""
+        exe = process.exe
+        if exe.startswith("/memfd:") and exe.endswith(DELETED):
+            severity = "low" if self._is_runtime(process) else None
+            return [Sign("process.memfd_executable", "The executable exists only in memory.", severity=severity)]
+        signs = []
+        if exe.endswith(DELETED):
+            # Do not check whether the suffix is part of the real name: a user's file system can block forever.
+            path = re.sub(r"(?:\.dpkg-new|\.dpkg-tmp|;[0-9a-f]{8})\Z", "", exe.removesuffix(DELETED))
+            signs.append(Sign("process.deleted_executable", "The executable was deleted.", unless_packaged=(path, "*")))
+        if exe not in self._signs:
+            if len(self._signs) > 1024:
+                self._signs.clear()
+            self._signs[exe] = self._check_path(process.pid, exe)
+        if sign := self._signs[exe]:
+            signs.append(sign._replace(severity="low") if self._is_built_or_mounted(process) else sign)
+        if process.kind in ("shell", "interpreter"):
+            with suppress(OSError):
+                signs += self._check_script(process)
+        return signs
+
+    def is_temporary(self, path: str) -> bool:
+        """Return whether the path is in a directory in which no program is installed."""
+        return path.startswith(self._temporary) or "/lost+found/" in path
+
+    def _check_path(self, pid: str, exe: str) -> Optional[Sign]:
+        if self.is_temporary(exe):
+            return Sign(_TEMPORARY, "The executable is in a directory for temporary files or data.")
+        directory = self._proc.stat(pid, f"1/root{exe.rpartition('/')[0]}/") if exe else None
+        if directory and directory.st_mode & stat.S_IWOTH:
+            return Sign(_TEMPORARY, "The executable is in a directory that every user can write to.")
+        if directory and exe.startswith(("/var/", "/srv/")) and 0 < directory.st_uid < 1000:
+            return Sign("process.unusual_executable", "The executable is in a directory of a service account.")
+        if "/." in exe and not any(f"/{name}/" in exe for name in TOOL_DIRECTORIES):
+            return Sign("process.unusual_executable", "The executable is hidden, or is in a hidden directory.")
+        return None
+
+    def _has_parent(self, process: Process, kind: str) -> bool:
+        """Return whether the parent is a program of this kind that only root can have installed."""
+        parent, exe = self._proc.find_parent(process.pid)
+        is_installed = exe.startswith(SYSTEM_DIRECTORIES) and self._proc.get_path_scope(parent) != "user namespace"
+        return is_installed and get_kind(exe) == kind
+
+    def _is_runtime(self, process: Process) -> bool:
+        proc, pid = self._proc, process.pid
+        with suppress(OSError, LookupError):
+            is_starting = not proc.read_uid(pid) and proc.read_age(pid) < MAX_RUNTIME_SECONDS
+            return (is_starting and self._has_parent(process, "runtime")) or any(
+                proc.runs_copy_of(pid, path) for path in RUNTIMES
+            )
+        return False
+
+    def _is_built_or_mounted(self, process: Process) -> bool:
+        """Return whether a build tool runs the program, or the program is in a mounted AppImage."""
+        if process.exe.startswith("/tmp/.mount_"):  # noqa: S108 - only compared
+            return self._proc.is_read_only_fuse_mount("/".join(process.exe.split("/")[:3]))
+        return self._has_parent(process, "build tool")
+
+    def _check_script(self, process: Process) -> list[Sign]:
+        script = next((one for one in process.arguments if one in ("-c", "-m") or not one.startswith("-")), "-")
+        if script.startswith("-") or len(script.split()) != 1:
+            return []
+        if not script.startswith("/"):
+            script = f"{self._proc.read_link(f'{process.pid}/cwd')}/{script}"
+        script = os.path.normpath(f"/{script.lstrip('/')}")
+        # Web applications consist of scripts, and /dev/fd/N is the result of process substitution.
+        if not self.is_temporary(script) or script.startswith(
+            ("/var/www/", "/srv/", "/usr/", "/dev/fd/", "/dev/stdin")
+        ):
+            return []
+        is_visible = script.startswith(("/tmp/", "/var/tmp/", "/var/cache/", "/run/")) and "/." not in script  # noqa: S108
+        severity = "low" if is_visible and self._proc.read_age(process.pid) < MAX_SCRIPT_SECONDS else None
+        return [Sign("process.temporary_script", "The script is in a directory for temporary files.", script, severity)]
+
+    def check_environment(self, environment: bytes) -> Iterator[Sign]:
+        """Yield a sign for each library that a variable of the dynamic loader adds. Source: ld.so(8)."""
+        for variable, value in re.findall(_VARIABLE, environment):
+            name = variable.decode()
+            for path in re.findall(r"[^:; ]+", os.fsdecode(value))[:64]:
+                if name != "LD_LIBRARY_PATH":
+                    exception = (path if "/" in path else self._find_library(path), "*")
+                    yield Sign("process.library_hijack", f"{name} loads a library.", path, None, exception)
+                elif self.is_temporary(f"{os.path.normpath(path)}/"):
+                    severity = "low" if self._proc.is_read_only_fuse_mount("/".join(path.split("/")[:3])) else None
+                    yield Sign("process.library_hijack", f"{name} has a temporary directory.", path, severity)
+
+    def _find_library(self, name: str) -> str:
+        multiarch = f"/usr/lib/{os.uname().machine}-linux-gnu"
+        for directory in ("/usr/local/lib", multiarch, f"{multiarch}/libfakeroot", "/usr/lib64", "/usr/lib"):
+            with suppress(OSError):
+                os.lstat(f"{self._proc.root}/1/root{directory}/{name}")
+                return f"{directory}/{name}"
+        return name

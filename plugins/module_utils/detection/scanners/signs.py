@@ -1,0 +1,64 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A process, and the signs of an intruder that the checks find in it."""
+
+from __future__ import annotations
+
+import os
+from typing import NamedTuple, Optional
+
+DELETED = " (deleted)"
+"""The kernel appends this text to the path of a deleted executable."""
+
+_PROGRAMS = {
+    "shell": "sh ash bash bsd-csh csh dash fish ksh mksh rbash tcsh zsh",
+    "interpreter": "awk expect gawk lua luajit mawk node nodejs perl php platform-python pypy python ruby tclsh",
+    "relay": "inetutils-telnet nc ncat netcat openssl socat telnet",
+    "downloader": "curl wget",
+    "server": "apache caddy httpd httpd-prefork lighttpd mariadbd mongod mysqld nginx php-cgi php-fpm postgres "
+    "redis-check-rdb redis-server uwsgi uwsgi-core valkey-check-rdb valkey-server",
+    "runtime": "conmon containerd containerd-shim containerd-shim-runc-v crun dockerd lxc-attach lxc-start podman runc "
+    "youki",
+    "build tool": "cargo cmake ctest dlv gmake go make ninja",
+}
+_KINDS = {name: kind for kind, names in _PROGRAMS.items() for name in names.split()}
+
+
+def get_kind(exe: str, command: bytes = b"") -> str:
+    """Return the kind of a well-known program, such as "interpreter" for /usr/bin/python3.11, or ""."""
+    if "/busybox" in exe:
+        # BusyBox is one executable for many programs. Its first or second argument selects one.
+        exe = next((os.fsdecode(word) for word in command.split(b"\0", 2)[:2] if not word.endswith(b"busybox")), "")
+    return _KINDS.get(exe.removesuffix(DELETED).rpartition("/")[2].partition(".")[0].rstrip("0123456789"), "")
+
+
+class Process(NamedTuple):
+    """A process. `exe` is "" if it is unreadable. Each argument in `command` ends with NUL. For `kind` see get_kind."""
+
+    pid: str
+    exe: str
+    name: str
+    command: bytes
+    kind: str = ""
+
+    @property
+    def arguments(self) -> list[str]:
+        """The first arguments, without the name of the program."""
+        return os.fsdecode(self.command[:65536].rstrip(b"\0")).split("\0")[1:32]
+
+
+class Sign(NamedTuple):
+    """One reason to report a process.
+
+    Attributes:
+        matched: the argument, path or name that the check found. It is part of the identity of the finding.
+        severity: replaces the severity of the rule.
+        unless_packaged: see Finding.
+    """
+
+    rule: str
+    summary: str
+    matched: str = ""
+    severity: Optional[str] = None
+    unless_packaged: tuple[str, ...] = ()
