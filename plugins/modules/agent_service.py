@@ -176,6 +176,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired
     DesiredState,
     inline_secrets,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rollout import summarize_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 # Tests replace the root directory.
@@ -219,7 +220,7 @@ def main() -> None:
         for warning in result.warnings:
             module.warn(warning)
         changed = {"changed": bool(result.changes), "changes": result.changes, "diff": result.diff, "ran": result.ran}
-        return {**changed, **service.summarize(result.report)}
+        return {**changed, **summarize_report(result.report)}
 
     module.run(action)
 

@@ -73,11 +73,11 @@ STEPS = {
         start /tmp/.mount_appXYZ/AppRun 3600""",
     "run a container": """
         systemd-run --quiet --scope --unit=docker-$(printf %064d 7) unshare --mount --net --pid --fork sh -c \\
-            'mount -t tmpfs none /opt; install -D /bin/sleep /opt/.app/server; exec /opt/.app/server 3600' &> /dev/null &
+            'mount -t tmpfs none /opt; install -D /bin/sleep /opt/.app/server; exec /opt/.app/server 1h' &> /dev/null &
         await 'pgrep -x server'""",
     "rotate the logs": "logger -p auth.info one; logrotate -f /etc/logrotate.conf; journalctl --rotate; logger two",
     "rotate the logs again, and delete old journals": """
-        logrotate -f /etc/logrotate.conf; journalctl --rotate; journalctl --vacuum-files=2""",
+        logrotate -f /etc/logrotate.conf; journalctl --vacuum-files=1""",
     "stop dpkg in the middle of an upgrade": """
         printf '#!/bin/sh\\ntouch /run/paused; while [ -e /run/paused ]; do sleep 0.1; done\\n' \\
             > /var/lib/dpkg/info/at.postrm

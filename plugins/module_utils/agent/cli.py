@@ -63,7 +63,8 @@ def _parse_args(argv: Sequence[str]) -> argparse.Namespace:
 def run() -> NoReturn:
     """Run main() and exit immediately: Python's normal shutdown would take 5% of the scan time."""
     # Without this, the first file that the command opens would take the place of a closed standard stream.
-    while (handle := os.open(os.devnull, os.O_RDWR)) <= 2:  # Not through host/: this opens the null device.
+    # Not through host/: this opens the null device.
+    while (handle := os.open(os.devnull, os.O_RDWR)) <= 2:
         setattr(sys, ("stdin", "stdout", "stderr")[handle], os.fdopen(handle, "w" if handle else "r"))
     os.close(handle)
     try:

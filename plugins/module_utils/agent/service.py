@@ -18,7 +18,6 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from ..detection.rollout import MAX_SUMMARY_ITEMS
 from ..host.files import explain, new_file
 from ..host.paths import (
     discard_tree,
@@ -30,7 +29,6 @@ from ..host.paths import (
 )
 from ..host.run_lock import LOCK
 from ..host.untrusted import load_json
-from ..notify.events import SEVERITIES
 from .desired_state import (
     CONFIG_DIRECTORY,
     PYTHON,
@@ -136,7 +134,8 @@ class Service:
             self._apply_change(f"{name} stopped", self._systemctl, "stop", name)
         credentials = [credential_path(name) for name in find_unused_credentials(self.host, desired, set())]
         metrics = [path for path in [config.get("metrics_file")] if isinstance(path, str)]
-        removable = [*units, *credentials, *metrics, *(self._list_purgeable_files(config) if purge else [])]
+        stamps = [f"/var/lib/systemd/timers/stamp-{name}" for name in desired.timers]
+        removable = [*units, *stamps, *credentials, *metrics, *(self._list_purgeable_files(config) if purge else [])]
         if not self.host.list_other_configs(desired.command):
             removable.append(desired.path)
         removed = [path for path in [*removable, desired.config_file] if self._exists(path)]
@@ -380,22 +379,6 @@ class Service:
             f"Everything is installed, but the first run failed: {output}\nEnd of the journal:\n{journal[-3000:]}\n"
             f"Fix the cause, then run this again. To test on the host: systemctl start {service}"
         )
-
-
-def summarize(report: Optional[Mapping[str, Any]]) -> dict[str, Any]:
-    """Reduce a run's report to a size that suits a rollout to many hosts. Keep the most severe findings."""
-    report = report or {}
-    order = {severity: rank for rank, severity in enumerate(reversed(SEVERITIES))}
-    findings = sorted(report.get("findings") or [], key=lambda finding: order.get(finding.get("severity"), len(order)))
-    fields = ("rule", "severity", "subject", "summary", "state", "first_seen")
-    return {
-        "version": report.get("version"),
-        "baseline": report.get("baseline"),
-        "counts": report.get("counts") or {},
-        "findings": [{name: finding.get(name) for name in fields} for finding in findings[:MAX_SUMMARY_ITEMS]],
-        "blind_spots": list(report.get("blind_spots") or [])[:MAX_SUMMARY_ITEMS],
-        "log_store": report.get("log_store"),
-    }
 
 
 def _build_diffs(changed_files: Sequence[File]) -> list[dict[str, str]]:

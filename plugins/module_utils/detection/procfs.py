@@ -10,6 +10,7 @@ FileNotFoundError or ProcessLookupError, which is normal. PermissionError means 
 
 from __future__ import annotations
 
+import fcntl
 import os
 import re
 import time
@@ -28,6 +29,8 @@ MAX_BLOCKED = 5
 _MAX_SHELL_FILES = 256
 _KERNEL_THREAD = 0x00200000
 """PF_KTHREAD of include/linux/sched.h."""
+_NS_GET_OWNER_UID = 0xB704
+"""See ioctl_nsfs(2)."""
 
 
 class Proc:
@@ -91,6 +94,14 @@ class Proc:
     def read_link(self, name: str) -> str:
         """Return the target of a symbolic link in /proc, such as "1/exe" or "1/ns/net"."""
         return os.readlink(f"{self.root}/{name}")
+
+    def read_executable(self, pid: str) -> str:
+        """Return the path of a process's executable."""
+        exe = self.read_link(f"{pid}/exe")
+        # ExecPaths= of systemd makes the file a mount point, so the kernel forgets its path when an update replaces it.
+        if exe == "/ (deleted)" and self.read_link(f"{pid}/ns/mnt") != self.read_link("1/ns/mnt"):
+            return os.fsdecode(re.split(rb"[ \0]", self.read_command(pid)[:4096])[0]) + exe[1:]
+        return exe
 
     def read_name(self, pid: str) -> str:
         """Return the name of a process, which has at most 15 bytes."""
@@ -252,10 +263,15 @@ class Proc:
         if self.find_container(pid):
             return "container"
         try:
-            in_other_namespace = self.read_link(f"{pid}/ns/user") != self.read_link("self/ns/user")
+            if self.read_link(f"{pid}/ns/user") == self.read_link("self/ns/user"):
+                return ""
         except OSError:
             return ""
-        return "user namespace" if in_other_namespace else ""
+        with suppress(OSError), open(f"{self.root}/{pid}/ns/user", "rb") as namespace:
+            # systemd creates the namespace of a service with PrivateUsers= as root.
+            if not any(fcntl.ioctl(namespace, _NS_GET_OWNER_UID, b"\xff" * 4)):
+                return ""
+        return "user namespace"
 
     def get_user_name(self, uid: int) -> str:
         """Return a user's name from the passwd file, or the user ID."""

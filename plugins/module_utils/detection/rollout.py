@@ -147,3 +147,19 @@ def _format_reason(entry: Mapping[str, Any]) -> str:
 def _first_line(text: Any) -> str:
     lines = [line.strip() for line in str(text or "").splitlines() if line.strip()]
     return escape_line(lines[0][:300]) if lines else "The task returned no message."
+
+
+def summarize_report(report: Optional[Mapping[str, Any]]) -> dict[str, Any]:
+    """Reduce a run's report to a size that suits a rollout to many hosts. Keep the most severe findings."""
+    report = report or {}
+    order = {severity: rank for rank, severity in enumerate(_SEVERITY_ORDER)}
+    findings = sorted(report.get("findings") or [], key=lambda finding: order.get(finding.get("severity"), len(order)))
+    fields = ("rule", "severity", "subject", "summary", "state", "first_seen")
+    return {
+        "version": report.get("version"),
+        "baseline": report.get("baseline"),
+        "counts": report.get("counts") or {},
+        "findings": [{name: finding.get(name) for name in fields} for finding in findings[:MAX_SUMMARY_ITEMS]],
+        "blind_spots": list(report.get("blind_spots") or [])[:MAX_SUMMARY_ITEMS],
+        "log_store": report.get("log_store"),
+    }

@@ -110,8 +110,8 @@ def _list_modified(kind: str, problems: list[str]) -> Iterator[str]:
         problems.append(f"The sweep cannot verify the packages with {kind}: {os.fsdecode(result.stderr)!r:.200}")
     for line in os.fsdecode(result.stdout).split("\n"):
         flags, slash, name = line.partition(" /")
-        # A second word marks a configuration file or documentation. Programs rebuild the other excluded files.
-        is_data = name.startswith(("var/", "run/")) or name.endswith((".pyc", ".cache", ".ids"))
+        # A second word marks a configuration file or documentation. The other excluded files change in normal use.
+        is_data = name.startswith(("etc/", "var/", "run/")) or name.endswith((".pyc", ".cache", ".ids"))
         if slash and len(flags.split()) == 1 and flags[2:3] == "5" and not is_data:
             with suppress(OSError):
                 yield os.path.join(os.path.realpath(f"/{os.path.dirname(name)}"), os.path.basename(name))

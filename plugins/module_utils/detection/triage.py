@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+import stat
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 
@@ -95,7 +96,7 @@ class Triage:
         elif after.kind == "link":
             is_shipped = self._is_package_link(change.path, verdict.package)
         else:
-            is_shipped = not (after.uid or after.gid or after.mode & 0o7022)
+            is_shipped = not (after.uid or after.mode & 0o7022)
         with suppress(OSError):
             # The file may have been replaced since the scan. A note means that the item has no hash of the whole file.
             if is_shipped and (after.note or self._reader.hash_whole_file(change.path, "sha256") == after.sha256):
@@ -119,11 +120,15 @@ class Triage:
             return ""
         if change.item.kind == "account":
             return "No password allows a login." if not change.before and "password locked" in change.item.note else ""
-        is_root_only = not self._reader.find_users(path) and path.startswith(SYSTEM_DIRECTORIES)
-        if is_root_only and self._database and self._database.is_busy():
+        is_system = not self._reader.find_users(os.path.dirname(path)) and path.startswith(SYSTEM_DIRECTORIES)
+        is_root_only = is_system and not self._reader.find_users(path)
+        if is_system and self._database and self._database.is_busy():
             return "The package manager is running. The next scan checks the change again."
         if after is None:
             return self._explain_deletion(change)
+        if change.before and change.differences == ("mode",) and not re.search(_DEFENSE, path):
+            is_stricter = not (after.mode & ~change.before.mode or (after.mode ^ change.before.mode) & stat.S_ISVTX)
+            return "The new mode only removes permissions." if is_stricter else ""
         if {"owner", "mode"} & set(change.differences) or after.rule == "persistence.setuid":
             return ""
         leftover = _LEFTOVERS.get(self._database.kind if self._database else "")
@@ -163,6 +168,9 @@ class Triage:
             return ""
         if change.item.note == "/dev/null":
             return "" if re.search(_DEFENSE, change.path) else "The unit is masked."
+        is_packaged = re.fullmatch(r"(?:/usr)?/lib/systemd/(?:system|user)/[^/]+", change.item.note)
+        if is_packaged and not os.path.lexists(self._reader.root + change.item.note):
+            return "The unit no longer exists, for example because its package was removed."
         name = re.sub(r"@.*\.", "@.", os.path.basename(change.path))
         is_enabled = self._get_verdict(change).is_intact and name == os.path.basename(change.item.note)
         return "A unit of a package was enabled." if is_enabled and "debug-shell" not in name else ""

@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import desired_state, service, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.errors import ServiceError
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rollout import summarize_report
 from unit.agent.fake_host import CONFIG, CREDENTIALS, SERVICE, TIMER, UNITS, FakeHost, Killed, backdate
 
 AGENT, CONFIG_FILE = "/usr/local/bin/custodes", "/etc/custodes/detect.json"
@@ -445,7 +446,7 @@ def test_rollout_result_is_short() -> None:
     findings = [
         {"rule": "r", "severity": severity, "evidence": "much"} for severity in ("low", "critical", "info", "high")
     ] * 5
-    summary = service.summarize({"version": "1", "findings": findings, "blind_spots": ["x"] * 30, "counts": {"low": 5}})
+    summary = summarize_report({"version": "1", "findings": findings, "blind_spots": ["x"] * 30, "counts": {"low": 5}})
     assert [finding["severity"] for finding in summary["findings"]] == ["critical"] * 5 + ["high"] * 5
     assert "evidence" not in summary["findings"][0]
-    assert (len(summary["blind_spots"]), summary["baseline"], service.summarize(None)["version"]) == (10, None, None)
+    assert (len(summary["blind_spots"]), summary["baseline"], summarize_report(None)["version"]) == (10, None, None)

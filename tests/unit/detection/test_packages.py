@@ -113,7 +113,7 @@ def test_program_of_a_package_that_becomes_setuid_is_not_accepted(tree: Tree) ->
     )
 
 
-@pytest.mark.parametrize("wrong", [{"mode": 0o666}, {"mode": 0o4644}, {"uid": 1000}, {"gid": 5}])
+@pytest.mark.parametrize("wrong", [{"mode": 0o666}, {"mode": 0o4644}, {"uid": 1000}, {"gid": 5, "mode": 0o664}])
 def test_added_file_with_another_owner_or_mode_is_not_accepted(tree: Tree, wrong: dict[str, Any]) -> None:
     (change,) = list_additions(tree, UNIT)
     assert change.after is not None

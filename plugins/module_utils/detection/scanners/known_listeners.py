@@ -13,6 +13,8 @@ Each line has three columns, separated by whitespace. The last two columns are c
 3. Ports: tcp/5432, udp/53, tcp/5432-5439, tcp/*, udp/*, packet (AF_PACKET socket) or raw (raw IP socket).
 """
 
+from __future__ import annotations
+
 KNOWN_LISTENERS = """
 /usr/*bin/sshd                           openssh-server,openssh                   tcp/*
 /usr/lib/systemd/systemd                 systemd  tcp/22,tcp/111,udp/111,tcp/631,tcp/9090

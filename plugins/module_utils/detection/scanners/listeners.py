@@ -267,7 +267,7 @@ class _OwnerChecker:
         if pid is None:
             return "an unknown program", set()
         try:
-            program, uid = self._proc.read_link(f"{pid}/exe"), self._proc.read_uid(pid)
+            program, uid = self._proc.read_executable(pid), self._proc.read_uid(pid)
         except (OSError, KeyError, IndexError):
             return "an unknown program", set()
         location = self._proc.get_path_scope(pid)

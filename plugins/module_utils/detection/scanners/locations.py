@@ -22,12 +22,11 @@ TEMPORARY_DIRECTORIES = (
 )
 """Directories in which no program is installed. Any user or a service can write to most of them."""
 TOOL_DIRECTORIES = (
-    ".asdf", ".bun", ".cabal", ".cache/bazel", ".cache/go-build", ".cache/ms-playwright", ".cache/pre-commit",
-    ".cache/uv", ".cargo", ".conda", ".cursor-server", ".deno", ".docker/cli-plugins", ".dotnet", ".ghcup", ".gradle",
-    ".krew", ".linuxbrew", ".local/bin", ".local/lib", ".local/pipx", ".local/share/JetBrains", ".local/share/Steam",
-    ".local/share/flatpak", ".local/share/mise", ".local/share/nvim", ".local/share/pnpm", ".local/share/uv", ".npm",
-    ".nvm", ".pnpm", ".pulumi", ".pyenv", ".rbenv", ".rustup", ".rvm", ".sdkman", ".steam", ".terraform",
-    ".terraform.d", ".tfenv", ".tox", ".venv", ".volta", ".vscode", ".vscode-server",
+    r"/\.(?:ape-[\d.]+|asdf|bun|cabal|cargo|conda|cursor-server|deno|docker/cli-plugins|dotnet|dropbox-dist|ghcup|"
+    r"gradle|krew|linuxbrew|magefile|npm|nvm|pnpm|pulumi|(?:go|py|rb|tf|v)env|rustup|rvm|sdkman|steam|terraform(?:\.d)?|"
+    r"tool|tox|volta|vs-kubernetes|vscode(?:-server)?|zig-cache|config/(?:Code|nvm)|local/(?:bin|lib|pipx)|"
+    r"cache/(?:JetBrains|bazel|cloud-code|gitstatus|go-build|ms-playwright|pre-commit|rod|selenium|uv|yay)|"
+    r"local/share/(?:JetBrains|Steam|firefoxpwa|flatpak|mise|nvim|pnpm|spotify-launcher|uv))(?:/|\Z)|^/nix/store/"
 )
 """Hidden directories in which the tools of developers install programs."""
 RUNTIMES = (
@@ -87,8 +86,9 @@ class LocationChecker:
             return Sign(_TEMPORARY, "The executable is in a directory that every user can write to.")
         if directory and exe.startswith(("/var/", "/srv/")) and 0 < directory.st_uid < 1000:
             return Sign("process.unusual_executable", "The executable is in a directory of a service account.")
-        if "/." in exe and not any(f"/{name}/" in exe for name in TOOL_DIRECTORIES):
-            return Sign("process.unusual_executable", "The executable is hidden, or is in a hidden directory.")
+        if "/." in exe:
+            summary = "The executable is hidden, or is in a hidden directory."
+            return Sign("process.unusual_executable", summary, "", "low" if re.search(TOOL_DIRECTORIES, exe) else None)
         return None
 
     def _has_parent(self, process: Process, kind: str) -> bool:

@@ -202,7 +202,7 @@ class _ProcessScanner:
     def _read_executable_path(self, pid: str) -> str:
         """Return the path of the program, or "" if it cannot be read; the other checks continue."""
         try:
-            return self._proc.read_link(f"{pid}/exe")
+            return self._proc.read_executable(pid)
         except PermissionError:
             message = "Cannot identify the executables of some processes: this needs root and CAP_SYS_PTRACE."
             self.add_blind_spot(message)
@@ -268,9 +268,8 @@ class _ProcessScanner:
 
     def _has_second_sign(self, process: Process, signs: list[Sign]) -> bool:
         """Return whether more than its name suggests that a process is a miner."""
-        if any(sign.rule != "process.miner_name" for sign in signs) or self._options.arguments.match(
-            process.command, 1
-        ):
+        has_other_sign = any(sign.rule != "process.miner_name" and sign.severity != "low" for sign in signs)
+        if has_other_sign or self._options.arguments.match(process.command, 1):
             return True
         with suppress(OSError, LookupError, ValueError):
             seconds = self._proc.read_cpu_seconds(process.pid)
@@ -363,12 +362,8 @@ class _ProcessScanner:
     def _add_connection(self, socket: Socket, pid: Optional[str]) -> None:
         peer = format_endpoint(socket.peer, socket.peer_port)
         severity = "medium" if is_private(socket.peer) else None
-        sign = Sign(
-            "process.pool_connection",
-            f"The process is connected to a mining pool port: {socket.peer_port}.",
-            peer,
-            severity,
-        )
+        summary = f"The process is connected to a mining pool port: {socket.peer_port}."
+        sign = Sign("process.pool_connection", summary, peer, severity)
         if pid in self._named_like_miners:
             self._named_like_miners[pid].severity = "critical"
         if process := self._read_owner(pid):
