@@ -175,7 +175,7 @@ LOW_PRIORITY = {"lint", "sanity"}
 NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 10 "$@"', "sh"]
 PYTEST_LAYERS = {
     *("unit-1", "unit-2", "unit-all"),
-    *("integration", "integration-vault", "drills", "pki", "kubernetes", "logs"),
+    *("integration", "integration-vault", "drills", "pki", "month", "kubernetes", "logs"),
 }
 
 

@@ -79,7 +79,7 @@ class Database:
         for path in paths:
             signature = self._sign(path)
             answer = self.answers.get(path) or self.previous.get(path) or [None]
-            if answer[0] == signature and (answer[1] == self._version or answer[3]):
+            if answer[0] == signature and answer[1] and (answer[1] == self._version or answer[3]):
                 self.answers[path], verdicts[path] = answer, Verdict(*answer[2:])
             else:
                 signatures[path] = signature

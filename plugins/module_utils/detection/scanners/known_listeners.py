@@ -55,7 +55,7 @@ KNOWN_LISTENERS = """
 /usr/*/mariadbd                          mariadb,mariadb*-server*,MariaDB-server  tcp/3306,tcp/4567-4568
 /usr/*/mysqld                            mysql*-server*,mariadb,mariadb-server*,percona-server-server tcp/3306,tcp/33060
 /usr/bin/redis-check-rdb                 redis-tools                              tcp/6379,tcp/16379,tcp/26379
-/usr/*bin/redis-server                   redis,redis7,redis-server                tcp/6379,tcp/16379,tcp/26379
+/usr/*bin/redis-server                   redis,redis7,redis-server,redis-tools    tcp/6379,tcp/16379,tcp/26379
 /usr/bin/valkey-*                        valkey,valkey-server,valkey-tools        tcp/6379,tcp/16379,tcp/26379
 /usr/*bin/memcached                      memcached                                tcp/11211
 /usr/bin/influxd                         influxdb,influxdb2                       tcp/8086,tcp/8088
