@@ -64,7 +64,7 @@
           - rule: schedule.cron
             technique: T1053.003
             mentions: /etc/cron.d/timer
-        allowed_rules: [infrastructure.*, delivery.rejected]
+        allowed_rules: [infrastructure.*, delivery.rejected, listener.unexpected]
 
 - name: Tamper with the baseline
   hosts: app-1
@@ -85,7 +85,8 @@
             technique: T1565.001
             mentions: baseline.json
         # The delivery.rejected finding is resolved when the third webhook accepts an event again.
-        allowed_rules: [infrastructure.*, delivery.rejected]
+        # Without a baseline, the port of sshd is unknown.
+        allowed_rules: [infrastructure.*, delivery.rejected, listener.unexpected]
 
     - name: Write a new baseline after the modification
       ansible.builtin.raw: custodes detect --rebaseline --yes
@@ -112,7 +113,7 @@
           - rule: baseline.missing
             technique: T1070.004
             mentions: baseline.json
-        allowed_rules: [infrastructure.*, delivery.rejected]
+        allowed_rules: [infrastructure.*, delivery.rejected, listener.unexpected]
         delivered: resolved_later
 
     - name: Write a new baseline after the removal

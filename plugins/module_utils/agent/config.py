@@ -97,8 +97,8 @@ def _read_credential(directory: str, option: str, name: Any) -> str:
         if looks_like_token(name) or re.search(r"[^\w.-]", name):
             path, reason = os.path.join(directory, HIDDEN), reason.replace(name, HIDDEN)
         raise ConfigError(
-            f"Cannot read {path} (set by {option}): {reason}. The service needs a LoadCredential= line for this "
-            "file in its unit. Manual runs require root."
+            f"Cannot read {path} (set by {option}): {reason}. Run the role again to install the credential. "
+            "Manual runs require root."
         ) from None
     if not value:
         raise ConfigError(f"{path} (set by {option}) is empty. Write the secret to this file.")

@@ -1,7 +1,6 @@
 ---
 __host_detection_agent: /usr/local/bin/custodes
 __host_detection_config_file: /etc/custodes/detect.json
-__host_detection_credentials_directory: /etc/custodes/credentials
 
 # The user prometheus owns /var/lib/prometheus, and could replace a subdirectory with a link that systemd cannot resolve. The service would
 # then fail to start, so the unit names the directory that this user cannot replace.

@@ -241,7 +241,7 @@ class _OwnerChecker:
             self._evidence[pid] = {"pid": int(pid), **(self._proc.describe(pid) if users and not exception else {})}
         endpoint = format_endpoint(socket.address, socket.port)
         rule = "listener.unexpected_loopback" if socket.loopback else "listener.unexpected"
-        summary = f"{program} listens on {socket.protocol} {endpoint}, which is not allowed."
+        summary = f"{program} listens on {socket.protocol} {endpoint}, which is not in the baseline."
         if socket.protocol in ("raw", "packet"):
             rule, summary = (
                 "listener.packet_socket",
