@@ -33,6 +33,8 @@ def delegate() -> None:
         if response.endswith(b"\0"):
             os.write(1, response[1:-1])
             os._exit(int(response[:1]))
+    except _socket.timeout:
+        os.write(2, b"custodes-resident.service does not answer, so this process scans by itself.\n")
     except OSError:
         pass
     connection.close()

@@ -14,7 +14,7 @@ from typing import Any, Optional
 
 from ..errors import ConfigError
 from ..host.directories import open_directory
-from ..host.files import FileError, explain, read_json, read_secret
+from ..host.files import RENAME_ADVICE, FileError, explain, read_json, read_secret
 
 CREDENTIAL_SUFFIX = "_credential"
 SECRET_OPTIONS = frozenset(
@@ -39,7 +39,7 @@ def read_config(path: str, environ: Mapping[str, str], problems: Optional[list[s
     except FileNotFoundError as error:
         raise ConfigError(f"{path} does not exist. Specify the configuration file with --config.") from error
     except FileError as error:
-        raise ConfigError(str(error)) from error
+        raise ConfigError(str(error).replace(RENAME_ADVICE, "Run the role again to restore it.")) from error
     inline = sorted(_find_inline_secrets(config))
     if isinstance(config.get("heartbeat"), dict) and config["heartbeat"].get("url"):
         inline.append("heartbeat.url")

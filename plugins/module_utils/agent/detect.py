@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from ..detection.settings import Settings
 
 CONFIG = "/etc/custodes/detect.json"
+DEFAULT_COPY = "/var/lib/custodes/detection/config.json"
 FALLBACK_VARIABLE = "CUSTODES_CONFIG_COPY"
 """Environment variable with the path at which the service keeps a copy of its last valid configuration."""
 
@@ -81,12 +82,12 @@ class Detect:
             gc.disable()
         if options.serve:
             return _serve(options.config, environ)
-        # The sweep sends nothing, so its service has no credentials.
         problems: list[str] = []
         if options.run and environ.get(FALLBACK_VARIABLE):
             config = _read_config_or_copy(options.config, environ, problems)
         else:
-            config = read_config(options.config, environ, problems if options.sweep else None)
+            # The other modes send nothing, so they work without credentials.
+            config = _read_config(options.config, environ, None if options.run or options.check_config else problems)
         try:
             if options.check_config:
                 _load_settings(config)
@@ -103,6 +104,15 @@ class Detect:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
         out.write(_format(report, as_json=options.json))
         return code
+
+
+def _read_config(path: str, environ: Mapping[str, str], problems: Optional[list[str]]) -> dict[str, Any]:
+    try:
+        return read_config(path, environ, problems)
+    except ConfigError as error:
+        if path != CONFIG or not os.path.isfile(DEFAULT_COPY):
+            raise
+        raise ConfigError(f"{error} To use the last valid configuration, add: --config {DEFAULT_COPY}") from error
 
 
 def _read_config_or_copy(path: str, environ: Mapping[str, str], problems: list[str]) -> dict[str, Any]:
@@ -195,7 +205,7 @@ def _format(report: Mapping[str, Any], *, as_json: bool) -> str:
     if as_json:
         return json.dumps(report, sort_keys=True) + "\n"
     if not report:
-        return "There is no recorded run yet. Start one: systemctl start custodes-detection.service\n"
+        return "There is no recorded run. To scan now, run: custodes detect\n"
     return format_report(report)
 
 

@@ -40,7 +40,7 @@ _EXCERPT_COST = 8
 _FILE = re.compile(rb'\{"sha256":"([0-9a-f]{64})","baseline":(\{.*\})\}\n\Z', re.DOTALL)
 _FIELD_TYPES = (str, str, str, int, int, int, str)
 _EMPTY_SHA256 = hashlib.sha256(b"").hexdigest()
-_NEXT_STEP = "Keep the file, review the changes, then write a new baseline: custodes detect --rebaseline"
+_CONSEQUENCE = "No changed file or account is reported until you run: custodes detect --rebaseline"
 
 
 class BaselineMissing(DetectionError):  # noqa: N818 - names the state, as the report does
@@ -113,9 +113,9 @@ def load(path: Name) -> Baseline:
     try:
         text = _read(path)
     except FileNotFoundError as error:
-        raise BaselineMissing(f"There is no baseline at {path}. If it existed, find out who removed it.") from error
+        raise BaselineMissing(f"There is no baseline at {path}. {_CONSEQUENCE}") from error
     except OSError as error:
-        raise BaselineDamaged(f"{path} cannot be read: {explain(error)}. {_NEXT_STEP}") from error
+        raise BaselineDamaged(f"{path} cannot be read: {explain(error)}. {_CONSEQUENCE}") from error
     return _parse(text, os.fspath(path))
 
 
@@ -123,18 +123,18 @@ def load(path: Name) -> Baseline:
 def _parse(text: bytes, path: str) -> Baseline:
     parts = _FILE.match(text)
     if parts is None or hashlib.sha256(parts[2]).hexdigest().encode() != parts[1]:
-        raise BaselineDamaged(f"{path} was modified or damaged: its checksum does not match. {_NEXT_STEP}")
+        raise BaselineDamaged(f"{path} was modified or damaged: its checksum does not match. {_CONSEQUENCE}")
     try:
         content = load_json(parts[2], surrogates=True)
         if content["version"] != VERSION:
             raise BaselineDamaged(
-                f"{path} has format version {content['version']!r:.20}; this agent needs {VERSION}. {_NEXT_STEP}"
+                f"{path} has format version {content['version']!r:.20}; this agent needs {VERSION}. {_CONSEQUENCE}"
             )
         items = {name: _parse_item(fields) for name, fields in content["items"].items()}
         lists = (list(map(str, content[name])) for name in ("listeners", "packaged"))
         return Baseline(items, str(content["host"]), str(content["written"]), float(content["timestamp"]), *lists)
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise BaselineDamaged(f"{path} does not contain a valid baseline: {error!r:.80}. {_NEXT_STEP}") from error
+        raise BaselineDamaged(f"{path} does not contain a valid baseline: {error!r:.80}. {_CONSEQUENCE}") from error
 
 
 def _read(path: Name) -> bytes:
@@ -142,11 +142,11 @@ def _read(path: Name) -> bytes:
     with os.fdopen(handle, "rb") as file:
         status = os.fstat(handle)
         if not stat.S_ISREG(status.st_mode):
-            raise BaselineDamaged(f"{path} is not a regular file. {_NEXT_STEP}")
+            raise BaselineDamaged(f"{path} is not a regular file. {_CONSEQUENCE}")
         if status.st_uid not in (0, os.geteuid()):
-            raise BaselineDamaged(f"{path} belongs to user {status.st_uid}, who could have changed it. {_NEXT_STEP}")
+            raise BaselineDamaged(f"{path} belongs to user {status.st_uid}, who could have changed it. {_CONSEQUENCE}")
         if status.st_mode & 0o022:
-            raise BaselineDamaged(f"{path} is writable by others (mode {status.st_mode & 0o7777:04o}). {_NEXT_STEP}")
+            raise BaselineDamaged(f"{path} is writable by others (mode {status.st_mode & 0o7777:04o}). {_CONSEQUENCE}")
         return file.read(MAX_BASELINE_BYTES)
 
 

@@ -25,7 +25,7 @@ from .host_scan import ScanResult, collect_inventory, list_listeners, scan_host,
 from .inventory import Inventory, Reader
 from .programs import run_guarded
 from .rules import SEVERITIES
-from .scan_state import ScanState, format_utc
+from .scan_state import ScanState, back_up_damaged_file, format_utc
 from .scanners import integrity
 from .scanners.infrastructure import BackgroundScan
 from .settings import Settings
@@ -53,6 +53,11 @@ def preview(
 
 def load_last_report(settings: Settings) -> dict[str, Any]:
     """Return the report of the last recorded run (empty if there was none). Raises DetectionError."""
+    if os.path.isdir(settings.state_directory) and os.statvfs(settings.state_directory).f_flag & os.ST_RDONLY:
+        raise DetectionError(
+            f"{settings.state_directory} is read-only, so the last runs are not recorded. To scan now, run: "
+            "custodes detect"
+        )
     scan_state = ScanState.load(settings.state_file)
     if scan_state.load_error:
         raise DetectionError(
@@ -110,8 +115,12 @@ def _run(
         except BusyError:
             raise
         except FileError as error:
-            problems.append(str(error))
-            own.append(create_finding("state.unwritable", settings.state_directory, str(error), {}, []))
+            # The service cannot create the directory, and the kernel then blames a read-only file system.
+            is_missing = not os.path.lexists(settings.state_directory)
+            problems.append(
+                f"{settings.state_directory} is missing. Run the rollout again." if is_missing else str(error)
+            )
+            own.append(create_finding("state.unwritable", settings.state_directory, problems[-1], {}, []))
         scan_state = ScanState.load(settings.state_file)
         saved_count = scan_state.scan_count
         logged_count = alerts.read_scan_count(os.path.join(settings.log_directory, "degraded-mode.log"))
@@ -278,7 +287,7 @@ def rebaseline(
 ) -> Optional[Baseline]:
     """Call `confirm` with one line per change. If it returns true, write and return a new baseline, else None.
 
-    Raises FileError, BusyError, DetectionError.
+    This also closes the findings about past events. Raises FileError, BusyError, DetectionError.
     """
     with locked(settings.state_directory, "scan"):
         old = None
@@ -295,12 +304,24 @@ def rebaseline(
             lines += [f"A listener was added: {name}" for name in listeners if name not in old.listeners]
             modified = sweep.load(settings.sweep_file, old).modified
             lines += [finding.summary for finding in integrity.scan(reader, old.timestamp, modified).findings]
+        else:
+            lines.append("There is no usable baseline, so no change can be listed. A backdoor would be accepted too.")
+        past = [
+            entry.finding for entry in ScanState.load(settings.state_file).open_findings.values() if entry.is_one_shot
+        ]
+        lines += [f"Closes {one.rule} for {one.subject}: {one.summary}" for one in past if one.severity != "info"]
         lines += [f"Not scanned, so the old baseline applies: {message}" for message in inventory.blind_spots]
     # Release the lock while waiting for the operator's answer, so that scheduled scans can run.
     if not confirm([one_line(line, max_length=4096) for line in lines]):
         return None
     with locked(settings.state_directory, "scan"):
-        return write_baseline(settings, reader, baseline.build_items(old, inventory), listeners, now)
+        if not old:
+            back_up_damaged_file(settings.baseline_file)
+        new = write_baseline(settings, reader, baseline.build_items(old, inventory), listeners, now)
+        scan_state = ScanState.load(settings.state_file)
+        if [finding for finding in past if scan_state.open_findings.pop(finding.fingerprint, None)]:
+            scan_state.save(settings.state_file)
+        return new
 
 
 def run_sweep(settings: Settings, now: float, root: str = "/") -> sweep.Sweep:

@@ -9,8 +9,10 @@ deb-md5sums(5), deb-conffiles(5), dpkg-divert(1), ucf(1), and the query format o
 
 from __future__ import annotations
 
+import fcntl
 import fnmatch
 import os
+import struct
 import time
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
@@ -34,6 +36,7 @@ _RPM_DATABASES = (
     "/usr/lib/sysimage/rpm/Packages.db",
 )
 _LOCKS = ("/var/lib/dpkg/lock", "/var/lib/rpm/.rpm.lock", "/usr/lib/sysimage/rpm/.rpm.lock")
+_FLOCK = "hhqqi0q"
 _RPM_FORMAT = r"[%{FILEDIGESTS}\t%{FILEMODES}\t%{FILECAPS}\t%{=NAME}\t%{FILENAMES}\n]"
 _ALGORITHMS = {32: "md5", 40: "sha1", 64: "sha256", 128: "sha512"}
 
@@ -99,7 +102,11 @@ class Database:
         paths = {}
         for exception in exceptions:
             with suppress(OSError, ValueError):
-                if exception[0].startswith(("/usr/", "/lib", "/bin/", "/sbin/", "/opt/")):
+                # A path such as /usr/../proc/self/cwd means another file for each process.
+                if (
+                    exception[0].startswith(("/usr/", "/lib", "/bin/", "/sbin/", "/opt/"))
+                    and "/../" not in exception[0]
+                ):
                     path = self._reader.resolve_path(exception[0])
                     if not self._reader.find_users(exception[0]) and not self._stat(path).st_mode & 0o022:
                         paths[tuple(exception)] = path
@@ -169,8 +176,9 @@ class Database:
         wanted = {os.fsencode(name[1:]) for name in (*names, *moved)}
         for unpacked, package in self._list_dpkg_packages():
             for row in self.read(f"{INFO}/{package}.md5sums").split(b"\n"):
-                if row[34:] in wanted:
-                    listed = os.fsdecode(b"/" + row[34:])
+                # The packages of some vendors have only one space, or a path that starts with "/" or "./".
+                if (relative := row[33:].lstrip(b" *./")) in wanted:
+                    listed = os.fsdecode(b"/" + relative)
                     for name in {listed, moved.get(listed, "")} & names.keys():
                         is_granted = self._is_granted_by_dpkg(names[name], package, unpacked)
                         yield name, row[:32].decode("ascii", "replace"), package.partition(":")[0], is_granted
@@ -225,12 +233,11 @@ def list_names(path: str) -> list[str]:
 
 
 def _is_busy(reader: Reader) -> bool:
-    """Return whether a process holds a lock that only root can open. Format reference: proc_locks(5)."""
-    with suppress(OSError, ValueError, IndexError), open(f"{reader.root}/proc/locks", encoding="ascii") as file:
-        inodes = {str(os.lstat(path).st_ino) for lock in _LOCKS if os.path.exists(path := reader.root + lock)}
-        for fields in map(str.split, file):
-            if fields[1:4:2] == ["POSIX", "WRITE"] and fields[5].rpartition(":")[2] in inodes:
-                holder = os.stat(f"{reader.root}/proc/{fields[4]}")
-                if not holder.st_uid and time.time() - holder.st_ctime < MAX_TRANSACTION_SECONDS:
-                    return True
+    """Return whether a process holds a write lock, which only root can take. Format reference: fcntl(2), F_GETLK."""
+    for lock in _LOCKS:
+        with suppress(OSError), open(os.open(reader.root + lock, os.O_RDONLY | os.O_NONBLOCK), "rb") as file:
+            answer = fcntl.fcntl(file, fcntl.F_GETLK, struct.pack(_FLOCK, fcntl.F_RDLCK, os.SEEK_SET, 0, 0, 0))
+            kind, *_range, pid = struct.unpack(_FLOCK, answer)
+            if kind == fcntl.F_WRLCK and time.time() - os.stat(f"/proc/{pid}").st_ctime < MAX_TRANSACTION_SECONDS:
+                return True
     return False

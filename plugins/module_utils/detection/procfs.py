@@ -14,7 +14,6 @@ import fcntl
 import os
 import re
 import time
-from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
 from typing import Any
@@ -26,7 +25,7 @@ from .network import Network, read_chunks
 _FIRST_READ_BYTES = 64 * 1024
 MAX_BLOCKED = 5
 """After this many processes have blocked a read, the scan reads the memory of no process. Each one costs a thread."""
-_MAX_SHELL_FILES = 256
+_MAX_SHELL_FILES = 1024
 _KERNEL_THREAD = 0x00200000
 """PF_KTHREAD of include/linux/sched.h."""
 _NS_GET_OWNER_UID = 0xB704
@@ -179,12 +178,6 @@ class Proc:
             return int(self._read_status(pid)[b"Tgid"]) == int(pid)
         return False
 
-    def list_open_files(self, pid: str, descriptors: Iterable[str]) -> Iterator[str]:
-        """Yield the targets of the descriptors that are open, such as "pipe:[123]"."""
-        for fd in descriptors:
-            with suppress(OSError):
-                yield self.read_link(f"{pid}/fd/{fd}")
-
     def is_network_socket(self, pid: str, fd: str) -> bool:
         """Return whether a descriptor is a TCP, UDP or SCTP socket, in any network namespace."""
         path = f"{self.root}/{pid}/fd/{fd}"
@@ -198,10 +191,11 @@ class Proc:
         finally:
             self._pending = ""
 
-    def has_network_socket(self, pid: str) -> bool:
-        """Return whether a process has a network socket among its first open files."""
+    def find_network_socket(self, pid: str) -> str:
+        """Return a network socket among the first open files of a process, such as "socket:[123]", or ""."""
         with os.scandir(f"{self.root}/{pid}/fd") as entries:
-            return any(self.is_network_socket(pid, entry.name) for entry in islice(entries, _MAX_SHELL_FILES))
+            sockets = (entry for entry in islice(entries, _MAX_SHELL_FILES) if self.is_network_socket(pid, entry.name))
+            return next((os.readlink(entry.path) for entry in sockets), "")
 
     def is_kernel_thread(self, pid: str) -> bool:
         """Return whether the kernel marks the process as a kernel thread. No program can set this flag."""

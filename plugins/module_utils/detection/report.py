@@ -67,10 +67,12 @@ def _format_group(severity: str, rule: str, members: Sequence[Mapping[str, Any]]
     lines = ["", f"{severity.upper()} {rule}{technique}"]
     for finding in members[:MAX_FINDINGS_PER_RULE]:
         since = f"since {_format_time(finding.get('first_seen'))}" if finding.get("state") != "new" else "new"
+        if pids := (finding.get("evidence") or {}).get("pids"):
+            since += f", PID {' '.join(map(str, pids[:5]))}"
         lines += [f"  {_truncate(finding['subject'])}  [{since}]", f"    {_truncate(finding['summary'])}"]
     omitted = len(members) - MAX_FINDINGS_PER_RULE
     lines += [f"  and {omitted} more: custodes detect --json"] if omitted > 0 else []
-    return [*lines, f"  Next step: {members[0]['advice']}"]
+    return lines if severity == "info" else [*lines, f"  Next step: {members[0]['advice']}"]
 
 
 def _format_blind_spots(messages: Sequence[str]) -> list[str]:

@@ -39,6 +39,9 @@ class Rule(NamedTuple):
     is_past_event: bool = False
 
 
+_BASELINE_ADVICE = (
+    "Find out who did this. If you still trust the host, accept all of it with: custodes detect --rebaseline"
+)
 _PROCESS_ADVICE = (
     "Before you kill the process, find out who started it and how. You can copy /proc/PID/exe while it is running."
 )
@@ -96,7 +99,7 @@ RULES = {
     "process.reverse_shell": Rule(
         "critical", "T1059.004",
         "a shell, an interpreter or a program such as `nc` that connects commands to the network",
-        advice=_PROCESS_ADVICE, false_positives="a script that inetd starts",
+        advice=_PROCESS_ADVICE, false_positives="a script that inetd starts, or that writes to `/dev/tcp`",
     ),
     "process.server_shell": Rule(
         "high", "T1505.003",
@@ -259,11 +262,11 @@ RULES = {
     ),
     "baseline.missing": Rule(
         "high", "T1070.004", "the baseline was removed",
-        advice="Unless an administrator removed the baseline, do not trust the state of this host.",
+        advice=_BASELINE_ADVICE,
     ),
     "baseline.damaged": Rule(
         "high", "T1565.001", "the baseline does not match its own checksum",
-        advice="Keep the file, check what has changed, then run: custodes detect --rebaseline",
+        advice=_BASELINE_ADVICE,
     ),
     "allowlist.expired": Rule(
         "low", "", "an allowlist entry has expired and has no effect",
@@ -310,9 +313,10 @@ RULES = {
     ),
     "log.tampered": Rule(
         "high", "T1070.002",
-        "`alerts.log`, a login record, a system log or the journal was emptied, edited or deleted since the last scan",
+        "`alerts.log`, a login record, a system log or the journal was cut, replaced or deleted since the last scan",
         advice="Unless an administrator changed the log, rely on the copy in the log store, not on this file.",
-        false_positives="a power failure; a vacuum of the newest journal file", is_past_event=True,
+        false_positives="a power failure; a vacuum of the newest journal file; rotation to a place outside `/var/log`",
+        is_past_event=True,
     ),
 }
 # fmt: on

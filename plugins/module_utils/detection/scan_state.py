@@ -143,7 +143,7 @@ class ScanState:
         If `sync` is false, do not wait for the disk. This is sufficient if there is nothing new to store.
         """
         if self.load_error:
-            _back_up_damaged_file(os.fspath(path))
+            back_up_damaged_file(os.fspath(path))
         digest = hashlib.sha256()
         with new_file(path, sync=sync) as file:
             file.write(_HEAD)
@@ -372,7 +372,7 @@ def _parse_open_finding(row: Mapping[str, Any]) -> OpenFinding:
     )
 
 
-def _back_up_damaged_file(path: str) -> None:
+def back_up_damaged_file(path: str) -> None:
     """Keep a damaged file under a backup name. If MAX_DAMAGED_COPIES backups exist, replace the last backup."""
     parent, source = split(path)
     names = [f"{source}.damaged.{number}" for number in range(1, MAX_DAMAGED_COPIES + 1)]

@@ -106,8 +106,9 @@ def _list_modified(kind: str, problems: list[str]) -> Iterator[str]:
     except (OSError, subprocess.TimeoutExpired) as error:
         problems.append(f"The sweep cannot verify the packages with {kind}: {type(error).__name__}.")
         return
-    if result.returncode and not result.stdout:
-        problems.append(f"The sweep cannot verify the packages with {kind}: {os.fsdecode(result.stderr)!r:.200}")
+    # The exit code of rpm is the number of differences. dpkg stops at the first package whose checksums are malformed.
+    if result.returncode and (not result.stdout or (kind == "dpkg" and result.returncode > 1)):
+        problems.append(f"The sweep cannot verify all packages with {kind}: {os.fsdecode(result.stderr)!r:.200}")
     for line in os.fsdecode(result.stdout).split("\n"):
         flags, slash, name = line.partition(" /")
         # A second word marks a configuration file or documentation. The other excluded files change in normal use.

@@ -36,11 +36,12 @@ ACTIVE_CONTENT = {
     r"/logrotate\.": r"(?:pre|post)rotate|action|preremove|compresscmd|"
     r"include +(?!/etc/logrotate\.d$)|/bin|/etc/(?!logrotate)|/root",
     r"/apt/apt\.conf": r"invoke|pre-install|auto-?detect|::bin|#include|dir\b|hooks|"
-    r"unauthenticated|insecure|\bdpkg\s*(?:{|::\s*options)",
+    r"unauthenticated|insecure|\bdpkg\s*(?:{|::\s*options)|%[0-9a-f]{2}|/\*|[\w:-]\"+[\w:-]",
     r"/dpkg/dpkg\.cfg": r"invoke|status-logger|admindir|root|instdir",
     r"/udev/rules\.d/": r"\b(?:run|program|import|systemd_\w*wants)\b|\bmode\b.*[67]\"",
     r"/modprobe\.d/": r"^[ \t]*(?:(?:install|remove)\b(?![ \t]+\S+[ \t]+/(?:usr/)?bin/(?:true|false)$)|softdep|alias)",
-    r"/sysctl\.": r"^[ \t-]*kernel[./](?:core_pattern|modprobe|hotplug|poweroff_cmd)",
+    r"/sysctl\.": r"^[ \t-]*kernel[./](?:core_pattern|modprobe|hotplug|poweroff_cmd)|"
+    r"^(?!-?net\.)[^#;=\n]*[*?\[]",
     r"/nsswitch\.conf\Z": _OTHER_LINE.format(
         r"\w+:(?:[ \t]+(?:files|systemd|db|dns|nis|compat|sss|resolve|my\w+|mdns\w*|\[[^]]*\]))*[ \t]*$"
     ),
@@ -51,8 +52,9 @@ ACTIVE_CONTENT = {
         r"\[|(?:Default)?(?:Limit|Timeout|Restart|Memory|CPU|IO|Tasks|Nice|OOM|After|Before|Description|StartLimit)\w*="
     ),
     r"/ssh/sshd_config": _OTHER_LINE.format(
-        r"(?:Port|ListenAddress|AddressFamily|ClientAlive\w+|Max\w+|LoginGraceTime|Print\w+|X11\w+|Banner|Ciphers|MACs|"
+        r"(?:Port|ListenAddress|AddressFamily|ClientAlive\w+|Max\w+|LoginGraceTime|Print\w+|X11\w+|Ciphers|MACs|"
         r"KexAlgorithms|UseDNS|UsePAM)\b|\w+[ \t]+(?:no|prohibit-password)$|Include /etc/ssh/sshd_config\.d/\*\.conf$|"
+        r"Banner /etc/issue(?:\.net)?$|"
         r"AcceptEnv LANG LC_\*(?: COLORTERM NO_COLOR)?$|Subsystem\s+sftp\s+/usr/lib(?:exec)?/(?:open)?ssh/sftp-server$"
     ),
 }
@@ -134,6 +136,8 @@ class Triage:
         leftover = _LEFTOVERS.get(self._database.kind if self._database else "")
         if is_root_only and leftover and re.search(leftover, path):
             return "The package manager keeps such copies, and the system ignores them."
+        if is_root_only and re.search(r"/\.[^/]+\.sw[m-p]\Z", path):
+            return "It is the swap file of an editor, and the system ignores hidden files."
         if after.kind == "link":
             return self._explain_link(change) if is_root_only else ""
         template = self._inventory.items.get(f"/etc/skel/{os.path.basename(path)}")
@@ -153,7 +157,7 @@ class Triage:
             if re.search(_DEFENSE, path) or self._get_verdict(change).package:
                 return ""
             if change.item.kind == "link" and "/systemd/" in path:
-                return "The unit was disabled."
+                return "The unit was unmasked." if change.item.note == "/dev/null" else "The unit was disabled."
             return "Its package was removed or no longer has it." if path in self._packaged and self._database else ""
         known = self._reader.run_once(accounts.read).accounts
         if path.startswith("/var/spool/cron/") and change.item.uid not in {account.uid for account in known}:
@@ -172,7 +176,8 @@ class Triage:
         if is_packaged and not os.path.lexists(self._reader.root + change.item.note):
             return "The unit no longer exists, for example because its package was removed."
         name = re.sub(r"@.*\.", "@.", os.path.basename(change.path))
-        is_enabled = self._get_verdict(change).is_intact and name == os.path.basename(change.item.note)
+        is_same_unit = name in (os.path.basename(change.item.note), "default.target")
+        is_enabled = is_same_unit and self._get_verdict(change).is_intact
         return "A unit of a package was enabled." if is_enabled and "debug-shell" not in name else ""
 
     def _is_passive(self, path: str) -> bool:
@@ -181,4 +186,6 @@ class Triage:
         # An empty file replaces a file of the same name in /usr.
         if not pattern or not content or len(content) >= MAX_FILE_BYTES:
             return False
-        return not re.search(pattern, os.fsdecode(content).replace("\\\n", ""), re.IGNORECASE | re.MULTILINE)
+        # The programs differ in whether a backslash continues a comment, and in which characters end a line.
+        text = os.fsdecode(content)
+        return not re.search(f"(?im){pattern}|[\0-\x08\x0b-\x1f]", text + "\n" + text.replace("\\\n", ""))

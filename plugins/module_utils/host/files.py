@@ -33,6 +33,8 @@ RESERVED_BYTES = 64 * 1024
 MAX_SECRET_BYTES = 1024 * 1024
 """Maximum size of a file with a secret in bytes. systemd has the same limit for credentials."""
 
+RENAME_ADVICE = "Rename it if it is not needed."
+
 
 class FileError(CustodesError):
     """A file cannot be written, read or locked. The message includes the file, the cause and the next step."""
@@ -303,4 +305,4 @@ def parse_json(data: bytes, source: Name) -> dict[str, Any]:
 
 def damaged_file_error(source: Name, reason: str) -> FileError:
     """Return the error for invalid content."""
-    return FileError(f"{source} is damaged: {reason}. Rename it if it is not needed.")
+    return FileError(f"{source} is damaged: {reason}. {RENAME_ADVICE}")

@@ -52,7 +52,8 @@
       ansible.builtin.fail:
         msg: >-
           Cannot test host detection: pgrep does not find the process {{ __dr_drill_miner_directory.path }}/xmrig on {{ dr_drill_host_detection_host }}
-          ({{ __dr_drill_miner.msg | default('no details', true) }}). The host needs pgrep, and dr_drill_host_detection_directory must not be mounted with noexec.
+          ({{ __dr_drill_miner.msg | default('no details', true) }}). The host needs pgrep,
+          and dr_drill_host_detection_directory must not be mounted with noexec.
       when: __dr_drill_miner.rc != 0
 
     - name: Save the start time of the simulated miner

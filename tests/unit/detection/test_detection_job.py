@@ -12,6 +12,7 @@ import json
 import os
 import signal
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock
 
@@ -386,3 +387,25 @@ def test_service_argument_parsing_matches_argparse() -> None:
 def test_version_matches_the_collection_version() -> None:
     galaxy = Path(__file__).parents[3] / "galaxy.yml"
     assert f"version: {detect.VERSION}\n" in galaxy.read_text()
+
+
+def test_rebaseline_warns_of_a_damaged_baseline_and_closes_past_events(host: Host) -> None:
+    host.run()
+    host.baseline.write_text("damaged")
+    (host.log / "alerts.log").write_text("")
+    assert {"baseline.damaged", "log.tampered"} <= get_rules(host.run())
+    shown: list[str] = []
+    job.rebaseline(host.settings, host.now, lambda lines: not shown.extend(lines), str(host.root))  # type: ignore[func-returns-value]
+    assert "no change can be listed" in shown[0]
+    assert shown[1].startswith("Closes log.tampered")
+    assert (host.state / "baseline.json.damaged.1").read_text() == "damaged"
+    assert not {"baseline.damaged", "log.tampered"} & get_rules(host.run())
+
+
+def test_the_last_report_is_refused_if_later_runs_cannot_be_recorded(
+    host: Host, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    host.run()
+    monkeypatch.setattr(os, "statvfs", lambda _path: SimpleNamespace(f_flag=os.ST_RDONLY))
+    with pytest.raises(DetectionError, match="is read-only"):
+        job.load_last_report(host.settings)

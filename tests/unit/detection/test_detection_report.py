@@ -101,3 +101,8 @@ def test_failing_webhook_is_reported_with_the_reason() -> None:
     delivery = {"sent": 0, "waiting": 2, "rejected": 0, "dropped": 0, "destinations": destinations}
     lines = format_report({"host": "web-1", "delivery": delivery}).splitlines()
     assert lines[-2:] == ["Webhooks in that run: 2 waiting.", "  pager: It returned HTTP 500. Next attempt in 40 s."]
+
+
+def test_a_process_is_shown_with_its_id() -> None:
+    finding = create_finding("process.temporary_executable", "/tmp/x", "It runs.", {"pids": [7, 8]}, [])
+    assert "/tmp/x  [new, PID 7 8]" in format_report(make_report(finding))

@@ -6,12 +6,14 @@
 from __future__ import annotations
 
 import hashlib
+import subprocess
+import sys
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import packages
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import packages, sweep
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.baseline import Change, diff_items
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import Item, empty_inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.triage import Triage
@@ -188,3 +190,31 @@ def test_without_dpkg_nothing_is_accepted(tmp_path: Path) -> None:
     tree.file(UNIT, "unit")
     tree.file(CRON, "job")
     assert find_owning_packages(tree, list_additions(tree, UNIT, CRON)) == {}
+
+
+@pytest.mark.parametrize("separator", [" ", " *", "  /", "  ./"])
+def test_checksum_formats_of_vendors_are_read(tree: Tree, separator: str) -> None:
+    tree.file(f"{packages.INFO}/cron.md5sums", f"{md5('unit')}{separator}{UNIT[1:]}\n")
+    assert packages.Database(tree.reader()).look_up([UNIT])[UNIT].is_intact
+
+
+@pytest.mark.parametrize(("kind", "is_busy"), [("LOCK_EX", True), ("LOCK_SH", False)])
+def test_answers_are_not_kept_while_dpkg_holds_its_write_lock(tree: Tree, kind: str, is_busy: bool) -> None:
+    script = f"import fcntl, sys; file = open(sys.argv[1], 'r+'); fcntl.lockf(file, fcntl.{kind}); input('locked')"
+    command = [sys.executable, "-c", script, str(tree.file("/var/lib/dpkg/lock"))]
+    first, second = (packages.Database(tree.reader()) for _scan in range(2))
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+        assert holder.stdout is not None
+        assert holder.stdout.read(6) == b"locked"
+        assert (first.is_busy(), first.look_up([UNIT])[UNIT].package) == (is_busy, "cron")
+        holder.communicate(b"\n")
+    write_md5sums(tree, "cron", {UNIT: "newer"})
+    second.previous = first.answers
+    assert second.look_up([UNIT])[UNIT].is_intact != is_busy
+
+
+def test_an_aborted_verification_is_a_problem(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sweep._VERIFY, "dpkg", ["sh", "-c", "echo '??5??????   /usr/a'; echo malformed >&2; exit 2"])
+    problems: list[str] = []
+    assert list(sweep._list_modified("dpkg", problems)) == ["/usr/a"]
+    assert "malformed" in problems[0]

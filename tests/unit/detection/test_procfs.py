@@ -374,3 +374,9 @@ def test_a_delegated_control_group_is_no_container(tmp_path: Path) -> None:
     assert parse_container(cgroup, str(tmp_path)) == "docker 0123456789ab"
     os.chown(tmp_path / "app.service", 1000, 1000)
     assert parse_container(cgroup, str(tmp_path)) == ""
+
+
+def test_a_replaced_program_of_a_sandboxed_service_keeps_its_path(tree: Tree) -> None:
+    (tree.process(8, "redis", "/ (deleted)", ["/usr/bin/redis-server *:6379"]) / "ns/mnt").symlink_to("mnt:[2]")
+    (tree.root / "1/ns/mnt").symlink_to("mnt:[1]")
+    assert tree.proc().read_executable("8") == "/usr/bin/redis-server (deleted)"

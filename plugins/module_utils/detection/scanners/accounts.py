@@ -11,18 +11,20 @@ from __future__ import annotations
 import hashlib
 import os
 import re
+from collections import Counter
 from typing import NamedTuple
 
 from ..inventory import MAX_FILE_BYTES, Inventory, Item, Reader, empty_inventory
 
 PASSWD = "/etc/passwd"  # noqa: S105 - holds no password
-SHADOW, GROUP = "/etc/shadow", "/etc/group"
+SHADOW, GROUP, GSHADOW = "/etc/shadow", "/etc/group", "/etc/gshadow"
 ROOT_GROUPS = ("root", "sudo", "wheel", "admin", "docker", "lxd", "incus-admin", "libvirt", "disk", "shadow", "kmem")
 """Groups whose members can become root."""
 MAX_HOMES = 5_000
 """Maximum number of home directories to scan. Each takes about 30 µs."""
 
-
+_NO_SHELL = re.compile(r"(?:/usr)?/s?bin/(?:nologin|false|true|sync|shutdown|halt)|/dev/null")
+_CHANGED = Item("account.changed", "account", "", 0, 0, 0)
 _NUMBER = re.compile(r"\s*(?P<sign>[+-]?)(?P<digits>[0-9]+)")
 
 
@@ -100,12 +102,20 @@ def parse(text: str) -> list[Account]:
 def add_items(reader: Reader, inventory: Inventory) -> None:
     """Add an item for each account, and for each member of ROOT_GROUPS. Format references: shadow(5), group(5)."""
     host_accounts, errors = reader.run_once(read)[::2]
-    # The first line for a name counts.
-    passwords = {row[0]: row[1] for row in reversed(_read_rows(reader, errors, SHADOW, 2))}
+    rows = _read_rows(reader, errors, SHADOW, 2)
+    passwords = {row[0]: row[1] for row in reversed(rows)}
+    # The C library skips a malformed line, so a second line for a name may be the one that counts.
+    for path, names in ((SHADOW, (row[0] for row in rows)), (PASSWD, (account.name for account in host_accounts))):
+        for name, count in Counter(names).items():
+            if count > 1:
+                inventory.items[f"{path}:{name} has {count} lines"] = _CHANGED
+    for path, unsafe_bits in ((PASSWD, 0o022), (GROUP, 0o022), (SHADOW, 0o026), (GSHADOW, 0o026)):
+        if (status := reader.get_status(path)) and status.st_mode & unsafe_bits:
+            inventory.items[f"{path}:{path} has the mode {status.st_mode & 0o7777:04o}"] = _CHANGED
     for account in reversed(host_accounts):
         password = passwords.get(account.name, "!") if account.password == "x" else account.password  # noqa: S105
         state = "empty" if not password else "locked" if password[0] in "!*" else "set"
-        has_shell = account.shell.rpartition("/")[2] not in ("nologin", "false", "true", "sync", "shutdown", "halt")
+        has_shell = not _NO_SHELL.fullmatch(account.shell)
         is_system = account.uid < 1000 or account.uid == 65534
         is_risky = not account.uid or state == "empty" or (is_system and (has_shell or state == "set"))
         note = f"user ID {account.uid}, {'login' if has_shell else 'no'} shell, password {state}"
@@ -117,10 +127,13 @@ def add_items(reader: Reader, inventory: Inventory) -> None:
             inventory.items[f"{PASSWD}:{account.name}"] = Item("persistence.uid0", "account", "", 0, 0, 0)
     groups = _read_rows(reader, errors, GROUP, 4)
     gids = {row[2].strip(" +").lstrip("0") for row in groups if row[0] in ROOT_GROUPS}
+    # newgrp also admits the administrators and members in gshadow(5).
+    shadow_members = {row[0]: f"{row[2]},{row[3]}" for row in _read_rows(reader, errors, GSHADOW, 4)}
     for name, _password, number, members, *_rest in groups:
         if (gid := number.strip(" +").lstrip("0")) in gids:
             primary = (account.name for account in host_accounts if account.gid == gid)
-            for member in filter(None, (*map(str.strip, members.split(",")), *primary)):
+            listed = f"{members},{shadow_members.get(name, '')}".split(",")
+            for member in filter(None, (*map(str.strip, listed), *primary)):
                 inventory.items[f"{GROUP}:{member} in {name}"] = Item("account.group", "account", "", 0, 0, 0)
 
 
@@ -131,6 +144,10 @@ def _read_rows(reader: Reader, errors: Inventory, path: str, columns: int) -> li
     return [row for line in text.split("\n") if len(row := line.strip().split(":")) >= columns]
 
 
-def _list_homes(reader: Reader, inventory: Inventory) -> list[str]:
-    directory, entries = reader.list_directory(inventory, "/home")
-    return [f"{directory}/{entry.name}" for entry in entries if entry.is_dir(follow_symlinks=False)]
+def _list_homes(reader: Reader, inventory: Inventory, path: str = "/home") -> list[str]:
+    directory, entries = reader.list_directory(inventory, path)
+    homes = [f"{directory}/{entry.name}" for entry in entries if entry.is_dir(follow_symlinks=False)]
+    # SSSD and Winbind create /home/example.com/user and /home/EXAMPLE/user, where root owns the domain's directory.
+    named = (home for home in homes if path == "/home" and re.search(r"\.[^/]+\Z|/[A-Z0-9-]+\Z", home))
+    domains = [home for home in named if (status := reader.get_status(home)) and not status.st_uid]
+    return [*homes, *(home for domain in domains for home in _list_homes(reader, inventory, domain))]

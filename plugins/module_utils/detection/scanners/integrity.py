@@ -39,6 +39,9 @@ def scan(reader: Reader, since: float, modified: Collection[str]) -> Scan:
     if not database.kind:
         return Scan([], [])
     times = {**reader.change_times, **dict(_list_libraries(reader))}
+    for path in (f"{directory}/{name}" for directory in _LOCAL_DIRECTORIES for name in _COMMANDS.split()):
+        with suppress(OSError):
+            times[path] = os.lstat(reader.root + path).st_ctime  # It may be a link.
     recent = [path for path, time in times.items() if time > since and _needs_package(path)]
     findings = []
     for path, verdict in database.look_up({*recent, *modified}).items():

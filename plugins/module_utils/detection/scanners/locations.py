@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Optional
 
 from ..procfs import Proc
-from .signs import DELETED, Process, Sign, get_kind
+from .signs import DELETED, Process, Sign, get_kind, is_loader
 
 # fmt: off
 TEMPORARY_DIRECTORIES = (
@@ -40,8 +40,10 @@ MAX_RUNTIME_SECONDS = 60
 """A container runtime needs its copy in memory only while it starts a container."""
 MAX_SCRIPT_SECONDS = 3600
 """Installers and configuration management run scripts from /tmp, but not for longer than this."""
+MAX_PRELOADS, MAX_LIBRARY_PATHS = 8, 256
+"""More entries than these are a finding by themselves. An environment can have a million."""
 
-_TEMPORARY = "process.temporary_executable"
+_TEMPORARY, _HIJACK = "process.temporary_executable", "process.library_hijack"
 _VARIABLE = rb"(?:^|\0)(LD_PRELOAD|LD_AUDIT|LD_LIBRARY_PATH)=([^\0]+)"
 
 
@@ -69,9 +71,11 @@ class LocationChecker:
             self._signs[exe] = self._check_path(process.pid, exe)
         if sign := self._signs[exe]:
             signs.append(sign._replace(severity="low") if self._is_built_or_mounted(process) else sign)
-        if process.kind in ("shell", "interpreter"):
-            with suppress(OSError):
+        with suppress(OSError):
+            if process.kind in ("shell", "interpreter"):
                 signs += self._check_script(process)
+            elif is_loader(exe):
+                signs += self._check_loader(process)
         return signs
 
     def is_temporary(self, path: str) -> bool:
@@ -112,13 +116,26 @@ class LocationChecker:
             return self._proc.is_read_only_fuse_mount("/".join(process.exe.split("/")[:3]))
         return self._has_parent(process, "build tool")
 
+    def _make_absolute(self, process: Process, path: str) -> str:
+        directory = "" if path.startswith("/") else self._proc.read_link(f"{process.pid}/cwd")
+        return os.path.normpath("/" + f"{directory}/{path}".lstrip("/"))
+
+    def _check_loader(self, process: Process) -> Iterator[Sign]:
+        arguments = process.arguments[:8]
+        for option, path in zip(("", *arguments), arguments):
+            if option in ("--preload", "--audit"):
+                yield Sign(_HIJACK, f"{option} loads a library.", path)
+            elif "/" in path and self.is_temporary(path := self._make_absolute(process, path)):
+                yield Sign(_TEMPORARY, "The dynamic loader runs a program from a temporary directory.", path)
+
     def _check_script(self, process: Process) -> list[Sign]:
-        script = next((one for one in process.arguments if one in ("-c", "-m") or not one.startswith("-")), "-")
-        if script.startswith("-") or len(script.split()) != 1:
+        arguments = process.arguments
+        words = (one for option, one in zip(("", *arguments), arguments) if option not in ("-o", "-W", "-X"))
+        script = next((one for one in words if one in ("-c", "-m") or not one.startswith("-")), "-")
+        # A text with spaces is code, unless it starts like a path.
+        if script.startswith("-") or (len(script.split()) != 1 and not script.startswith(("/", "./"))):
             return []
-        if not script.startswith("/"):
-            script = f"{self._proc.read_link(f'{process.pid}/cwd')}/{script}"
-        script = os.path.normpath(f"/{script.lstrip('/')}")
+        script = self._make_absolute(process, script)
         # Web applications consist of scripts, and /dev/fd/N is the result of process substitution.
         if not self.is_temporary(script) or script.startswith(
             ("/var/www/", "/srv/", "/usr/", "/dev/fd/", "/dev/stdin")
@@ -128,17 +145,28 @@ class LocationChecker:
         severity = "low" if is_visible and self._proc.read_age(process.pid) < MAX_SCRIPT_SECONDS else None
         return [Sign("process.temporary_script", "The script is in a directory for temporary files.", script, severity)]
 
-    def check_environment(self, environment: bytes) -> Iterator[Sign]:
+    def check_environment(self, process: Process, environment: bytes) -> Iterator[Sign]:
         """Yield a sign for each library that a variable of the dynamic loader adds. Source: ld.so(8)."""
-        for variable, value in re.findall(_VARIABLE, environment):
-            name = variable.decode()
-            for path in re.findall(r"[^:; ]+", os.fsdecode(value))[:64]:
-                if name != "LD_LIBRARY_PATH":
-                    exception = (path if "/" in path else self._find_library(path), "*")
-                    yield Sign("process.library_hijack", f"{name} loads a library.", path, None, exception)
-                elif self.is_temporary(f"{os.path.normpath(path)}/"):
-                    severity = "low" if self._proc.is_read_only_fuse_mount("/".join(path.split("/")[:3])) else None
-                    yield Sign("process.library_hijack", f"{name} has a temporary directory.", path, severity)
+        libraries: dict[str, str] = {}
+        directories: set[str] = set()
+        for variable, value in set(re.findall(_VARIABLE, environment)):
+            paths = set(re.findall(r"[^:; ]+", os.fsdecode(value)))
+            if variable == b"LD_LIBRARY_PATH":
+                directories |= paths
+            else:
+                libraries.update(dict.fromkeys(paths, variable.decode()))
+        if len(libraries) > MAX_PRELOADS or len(directories) > MAX_LIBRARY_PATHS:
+            yield Sign(_HIJACK, "The variables of the dynamic loader are too long to check.", process.exe)
+            return
+        directories = {f"{self._make_absolute(process, path)}/" for path in directories}
+        # The loader searches LD_LIBRARY_PATH first for a library without a path.
+        has_system_path = all(path.startswith(SYSTEM_DIRECTORIES) for path in directories)
+        for path, name in libraries.items():
+            file = self._find_library(path) if has_system_path and "/" not in path else path
+            yield Sign(_HIJACK, f"{name} loads a library.", path, None, (file, "*"))
+        for path in filter(self.is_temporary, directories):
+            severity = "low" if self._proc.is_read_only_fuse_mount("/".join(path.split("/")[:3])) else None
+            yield Sign(_HIJACK, "LD_LIBRARY_PATH has a temporary directory.", path[:-1], severity)
 
     def _find_library(self, name: str) -> str:
         multiarch = f"/usr/lib/{os.uname().machine}-linux-gnu"

@@ -9,38 +9,43 @@ position in the log or in one of its rotated files. For a journal, it records th
 
 from __future__ import annotations
 
+import glob
 import hashlib
 import os
 import stat
+import time
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import islice
 from typing import Any
 
+from ...host.files import read_regular
 from ..findings import Scan, create_finding
 from ..routes import open_parent
 
 LOGS = ("wtmp", "btmp", "auth.log", "secure", "syslog", "messages", "audit/audit.log")
 """Files in /var/log. The scan also checks the active file of the persistent journal."""
 _SAMPLE_BYTES = 384
+_MAX_ROTATED_FILES = 2000
 _JOURNAL_ID = (24, 16)
 """Offset and length of file_id. Format reference: systemd's "Journal File Format"."""
 _COMPRESSED = (".gz", ".xz", ".bz2", ".zst")
 
 
 def scan(root: str, checkpoints: dict[str, list[Any]], now: float) -> Scan:
-    """Return the findings, and update `checkpoints`, which holds time, offset, length and hash for each log."""
+    """Return the findings, and update `checkpoints`, which holds time, offset, length, hash and inode of each log."""
     previous, findings = dict(checkpoints), []
     checkpoints.clear()
     for path in _list_logs(root):
         with suppress(OSError):
-            size = os.lstat(root + path).st_size
+            size = (status := os.lstat(root + path)).st_size
             offset, length = (
                 _JOURNAL_ID if path.endswith(".journal") else (max(size - _SAMPLE_BYTES, 0), min(size, _SAMPLE_BYTES))
             )
             if size and (digest := _hash_sample(root, path, offset, length)):
-                checkpoints[path] = [now, offset, length, digest]
+                checkpoints[path] = [now, offset, length, digest, status.st_ino]
     for path, checkpoint in previous.items():
-        if checkpoint[1:] != checkpoints.get(path, [])[1:] and not _is_preserved(root, path, *checkpoint):
+        if checkpoint[1:] != checkpoints.get(path, [])[1:] and not _is_preserved(root, path, checkpoint, now):
             summary = "The log was emptied, edited, replaced or deleted, and no rotated file has its last entries."
             findings.append(create_finding("log.tampered", path, summary, {}, [path, checkpoint[3]]))
     return Scan(findings, [])
@@ -48,20 +53,25 @@ def scan(root: str, checkpoints: dict[str, list[Any]], now: float) -> Scan:
 
 def _list_logs(root: str) -> Iterator[str]:
     yield from (f"/var/log/{name}" for name in LOGS)
-    with suppress(OSError), open(f"{root}/etc/machine-id", encoding="ascii", errors="replace") as file:
-        yield f"/var/log/journal/{file.read(32)}/system.journal"
+    with suppress(OSError, ValueError):
+        yield f"/var/log/journal/{read_regular(f'{root}/etc/machine-id', 64).decode().strip()}/system.journal"
 
 
-def _is_preserved(root: str, path: str, time: float, offset: int, length: int, digest: str) -> bool:
+def _is_preserved(root: str, path: str, checkpoint: list[Any], now: float) -> bool:
+    checked, offset, length, digest, inode = checkpoint
+    # Tools such as log2ram copy the logs at each boot.
+    has_rebooted = now - checked > time.clock_gettime(time.CLOCK_BOOTTIME)
     directory, name = os.path.split(path)
-    with suppress(OSError), os.scandir(root + directory) as entries:
-        for entry in entries:
-            if entry.name.startswith(name.removesuffix(".journal")):
-                with suppress(OSError):
-                    if entry.name.endswith(_COMPRESSED) and entry.stat(follow_symlinks=False).st_ctime >= time:
-                        return True
-                    if _hash_sample(root, f"{directory}/{entry.name}", offset, length) == digest:
-                        return True
+    # With olddir and extension, logrotate renames auth.log to old/auth.1.log.
+    for candidate in (f"{directory}/{prefix}{name.partition('.')[0]}*" for prefix in ("", "*/")):
+        for found in islice(glob.iglob(glob.escape(root) + candidate), _MAX_ROTATED_FILES):
+            with suppress(OSError):
+                status = os.lstat(found)
+                if found.endswith(_COMPRESSED) and status.st_ctime >= checked:
+                    return True
+                is_replaced = found == root + path and status.st_ino != inode and not has_rebooted
+                if not is_replaced and _hash_sample(root, found[len(root) :], offset, length) == digest:
+                    return True
     return False
 
 

@@ -29,7 +29,7 @@ from . import hiding, miners, shells
 from .idle import IdleProcesses, read_cpu_time
 from .locations import TEMPORARY_DIRECTORIES, LocationChecker
 from .process_groups import Group, adjust_severity, make_finding, parse_user
-from .signs import Process, Sign, get_kind
+from .signs import Process, Sign, get_kind, is_loader
 
 MAX_NAMESPACES = 128
 """Maximum number of other network namespaces, such as those of containers, to scan; each takes up to 10 ms of CPU."""
@@ -40,8 +40,8 @@ MIN_MINER_SECONDS = 10
 
 # fmt: off
 _TEXT_TOOLS = frozenset(f"/usr/bin/{name}" for name in (
-    "grep", "egrep", "rg", "ag", "less", "more", "vi", "vim", "vim.basic", "vim.tiny", "nvim", "nano", "sed", "mawk",
-    "gawk", "cat", "tail", "head", "pgrep",
+    "grep", "egrep", "rg", "ag", "less", "more", "vi", "vim", "vim.basic", "vim.tiny", "nvim", "nano", "sed",
+    "cat", "tail", "head", "pgrep",
 ))
 """Programs whose arguments may be search terms, not mining options. Only root can replace the files at these paths."""
 # fmt: on
@@ -181,9 +181,8 @@ class _ProcessScanner:
             return None
         signs = list(known_signs)
         # Whether a shell is harmless also depends on the processes at the other end of its pipes.
-        is_final = (
-            process.kind not in ("shell", "relay", "downloader") and 0 < len(process.command) <= commands.MAX_ARGUMENTS
-        )
+        has_pipes = process.kind in shells.KINDS and process.kind != "interpreter"
+        is_final = not has_pipes and 0 < len(process.command) <= commands.MAX_ARGUMENTS
         for check in (self._locations.check, self._check_text, self._check_environment, self._check_descriptors):
             try:
                 for sign in check(process):
@@ -230,8 +229,9 @@ class _ProcessScanner:
         if (exe, name, command) in self._harmless:
             return []
         names, program, title = self._options.names, exe.rpartition("/")[2], _get_title(command)
-        signs = list(self._check_loader_arguments(process)) if _is_loader(program) else []
-        if hit := names.match(name) or names.match(program) or names.match(_get_invoked_name(title)):
+        signs = []
+        loaded = (path.rpartition("/")[2] for path in (process.arguments[:8] if is_loader(exe) else ()))
+        if hit := next(filter(None, map(names.match, (name, program, _get_invoked_name(title), *loaded))), ""):
             signs.append(Sign("process.miner_name", f"Process name matches a miner: {hit}.", hit, "low"))
         if claimed := self._kernel_threads.find_imitated_name(process, title):
             summary = f"The process is disguised as a kernel thread: {claimed}."
@@ -248,7 +248,7 @@ class _ProcessScanner:
     def _check_environment(self, process: Process) -> Iterator[Sign]:
         environment = self._proc.read_command(process.pid, "environ")
         if b"LD_" in environment:
-            yield from self._locations.check_environment(environment)
+            yield from self._locations.check_environment(process, environment)
         if process.kind == "shell" and b"HISTFILE=/dev/null\0" in environment:
             yield Sign("process.no_history", "The shell discards its history.")
 
@@ -256,15 +256,6 @@ class _ProcessScanner:
         # A copy of a shell can have any name. In these directories, the comparison with the packages finds the copy.
         is_checked = process.kind in shells.KINDS or not process.exe.startswith(("/usr/bin/", "/usr/sbin/"))
         return self._shells.check(process) if is_checked else ()
-
-    def _check_loader_arguments(self, process: Process) -> Iterator[Sign]:
-        """Apply the path and name rules to a program that was started through the dynamic loader."""
-        for path in process.arguments[:8]:
-            if self._locations.is_temporary(path):
-                summary = "The dynamic loader runs a program from a temporary directory."
-                yield Sign("process.temporary_executable", summary, path)
-            if self._options.names.match(path.rpartition("/")[2]):
-                yield Sign("process.miner_name", "Process name matches a miner.", path, "low")
 
     def _has_second_sign(self, process: Process, signs: list[Sign]) -> bool:
         """Return whether more than its name suggests that a process is a miner."""
@@ -393,7 +384,3 @@ def _get_title(command: bytes) -> str:
 def _get_invoked_name(title: str) -> str:
     # Use only the first word, because a title may end with user input, such as the account name in "postgres: xmrig".
     return title.split(None, 1)[0].rpartition("/")[2] if title.strip() else ""
-
-
-def _is_loader(program: str) -> bool:
-    return program.startswith("ld-") and ".so" in program

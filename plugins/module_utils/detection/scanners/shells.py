@@ -5,14 +5,18 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 
 from ..procfs import Proc
 from .signs import Process, Sign, get_kind
 
 RULE = "process.reverse_shell"
-KINDS = ("shell", "interpreter", "relay", "downloader")
+KINDS = ("shell", "interpreter", "relay", "downloader", "wrapper", "filter")
+MAX_FILTERS = 4
+"""Maximum number of programs such as cat to follow in a pipeline."""
 
 _RELAY_OPTION = r"(?:-[a-zA-Z]*[ec](?:/.*)?|--(?:sh-|lua-)?exec(?:=.*)?)"
 _OPENS_SOCKET = r"(?i)sock|/inet[46]?/|\bnet\b|\.connect\("
@@ -24,41 +28,65 @@ class ShellChecker:
 
     def __init__(self, proc: Proc) -> None:
         self._proc = proc
-        self._shells: dict[str, Process] = {}
-        self._relays: dict[str, str] = {}
+        self._shells: list[tuple[Process, str, str]] = []
+        self._filters: dict[str, str] = {}
+        self._from_network: dict[str, str] = {}
+        self._to_network: dict[str, str] = {}
 
     def check(self, process: Process) -> Iterator[Sign]:
         """Yield the signs of one process. Raises OSError if the process has exited."""
         proc, pid, kind = self._proc, process.pid, process.kind
-        if proc.is_network_socket(pid, "0") and any(proc.is_network_socket(pid, fd) for fd in "12"):
+        # The socket is part of the identity, so that a second connection of the same program is a new finding.
+        if kind != "filter" and proc.is_network_socket(pid, "0") and any(proc.is_network_socket(pid, n) for n in "12"):
+            summary = "The standard input and output are network sockets."
             # inetd and systemd start servers this way.
-            exception = () if kind in KINDS else (process.exe, "*")
-            yield Sign(RULE, "The standard input and output are network sockets.", unless_packaged=exception)
-        elif kind == "shell" and proc.has_network_socket(pid):
-            yield Sign(RULE, "A shell has a network socket open.", severity="high")
-        elif kind == "interpreter" and _has_remote_code(process) and proc.has_network_socket(pid):
-            yield Sign(RULE, "Code on the command line runs commands, and has a network socket open.")
+            server = Sign(RULE, summary, unless_packaged=(process.exe, "*"))
+            yield Sign(RULE, summary, self._read_file(pid, "0")) if kind in KINDS else server
+        elif kind == "shell" and (socket := proc.find_network_socket(pid)):
+            yield Sign(RULE, "A shell has a network socket open.", socket, "high")
+        elif kind == "interpreter" and _has_remote_code(process) and (socket := proc.find_network_socket(pid)):
+            yield Sign(RULE, "Code on the command line runs commands, and has a network socket open.", socket)
         elif kind == "relay" and _runs_program(process):
             yield Sign(RULE, "The program connects another program to the network.")
-        if kind in ("shell", "relay", "downloader"):
+        if kind in ("shell", "relay", "downloader", "wrapper"):
             yield from self._check_parent(process)
-        if (kind == "relay" or b"\0telnet://" in process.command) and proc.has_network_socket(pid):
-            self._relays.update(dict.fromkeys(self._list_pipes(pid), process.exe))
-        elif kind == "shell" and all(re.fullmatch("-[^c]*|--[a-z]+", argument) for argument in process.arguments):
-            self._shells.update(dict.fromkeys(self._list_pipes(pid), process._replace(command=process.command[:4096])))
+        self._record_pipes(process)
 
     def check_pipes(self) -> Iterator[tuple[Process, Sign]]:
-        """Yield the shells without a script that share a pipe with a program such as nc. Call this last."""
-        for pipe in self._shells.keys() & self._relays.keys():
-            yield self._shells[pipe], Sign(RULE, "A pipe connects a shell to the network.", self._relays[pipe])
+        """Yield the shells without a script that pipes connect to a program such as nc. Call this last."""
+        for process, source, target in self._shells:
+            origin = source
+            for _step in range(MAX_FILTERS):
+                origin = origin if origin in self._from_network else self._filters.get(origin, "")
+            if relay := self._from_network.get(origin) or self._to_network.get(target):
+                yield process, Sign(RULE, "A pipe connects a shell to the network.", f"{relay} {source}")
 
-    def _list_pipes(self, pid: str) -> list[str]:
-        return [link for link in self._proc.list_open_files(pid, "01") if link.startswith(("pipe:", "socket:"))]
+    def _record_pipes(self, process: Process) -> None:
+        proc, pid, kind = self._proc, process.pid, process.kind
+        if kind == "filter" and not proc.is_network_socket(pid, "0"):
+            # A file that an argument names is descriptor 3.
+            if target := self._read_file(pid, "1"):
+                self._filters[target] = self._read_file(pid, "3") or self._read_file(pid, "0")
+        elif (kind in ("relay", "filter") or b"\0telnet://" in process.command) and proc.find_network_socket(pid):
+            for files, fd in ((self._to_network, "0"), (self._from_network, "1")):
+                if file := self._read_file(pid, fd):
+                    files[file] = process.exe
+        elif kind == "wrapper" or (kind == "shell" and _reads_commands(process)):
+            shell = process._replace(command=process.command[:4096])
+            self._shells.append((shell, self._read_file(pid, "0"), self._read_file(pid, "1")))
+
+    def _read_file(self, pid: str, fd: str) -> str:
+        """Return the target of a descriptor, such as "pipe:[123]". Return "" if it is closed or is a device."""
+        with suppress(OSError):
+            file = self._proc.read_link(f"{pid}/fd/{fd}")[:256]
+            return "" if file.startswith("/dev/") and not file.startswith("/dev/shm/") else file  # noqa: S108
+        return ""
 
     def _check_parent(self, process: Process) -> Iterator[Sign]:
         parent, exe = self._proc.find_parent(process.pid)
         # A CGI program can be a shell script, and PostgreSQL runs its archive_command and restore_command in a shell.
-        if get_kind(exe) != "server" or "".join(process.arguments[:1]).startswith("/usr/"):
+        is_cgi = process.kind == "shell" and os.path.normpath("".join(process.arguments[:1])).startswith("/usr/")
+        if get_kind(exe) != "server" or is_cgi:
             return
         if not re.match(
             rb"postgres: (?:\S+: )?(?:archiver|startup)\b(?!.*(?:\[local\]|\(\d+\)))", self._proc.read_command(parent)
@@ -66,9 +94,13 @@ class ShellChecker:
             yield Sign("process.server_shell", f"The server {exe} has started this program.", exe)
 
 
+def _reads_commands(process: Process) -> bool:
+    return "-s" in process.arguments[:2] or all(re.fullmatch("-[^c]*|--[a-z]+", one) for one in process.arguments)
+
+
 def _has_remote_code(process: Process) -> bool:
     arguments = process.arguments
-    is_inline = "awk" in process.exe or any(re.fullmatch("-[a-zA-Z]*[ceEr]|--eval", one) for one in arguments[:4])
+    is_inline = "awk" in process.exe or any(re.match("-[a-zA-Z]*[ceEr]|--eval", one) for one in arguments[:4])
     code = " ".join(arguments)
     return is_inline and bool(re.search(_OPENS_SOCKET, code) and re.search(_RUNS_COMMAND, code))
 

@@ -15,6 +15,8 @@ _PROGRAMS = {
     "shell": "sh ash bash bsd-csh csh dash fish ksh mksh rbash tcsh zsh",
     "interpreter": "awk expect gawk lua luajit mawk node nodejs perl php platform-python pypy python ruby tclsh",
     "relay": "inetutils-telnet nc ncat netcat openssl socat telnet",
+    "wrapper": "script",
+    "filter": "cat tail tee",
     "downloader": "curl wget",
     "server": "apache caddy httpd httpd-prefork lighttpd mariadbd mongod mysqld nginx php-cgi php-fpm postgres "
     "redis-check-rdb redis-server uwsgi uwsgi-core valkey-check-rdb valkey-server",
@@ -27,10 +29,17 @@ _KINDS = {name: kind for kind, names in _PROGRAMS.items() for name in names.spli
 
 def get_kind(exe: str, command: bytes = b"") -> str:
     """Return the kind of a well-known program, such as "interpreter" for /usr/bin/python3.11, or ""."""
-    if "/busybox" in exe:
+    if is_loader(exe):
+        return "wrapper"
+    if exe.rpartition("/")[2].startswith("busybox"):
         # BusyBox is one executable for many programs. Its first or second argument selects one.
         exe = next((os.fsdecode(word) for word in command.split(b"\0", 2)[:2] if not word.endswith(b"busybox")), "")
     return _KINDS.get(exe.removesuffix(DELETED).rpartition("/")[2].partition(".")[0].rstrip("0123456789"), "")
+
+
+def is_loader(exe: str) -> bool:
+    """Return whether the program is the dynamic loader, which runs the program that its arguments name."""
+    return (name := exe.rpartition("/")[2]).startswith("ld-") and ".so" in name
 
 
 class Process(NamedTuple):
