@@ -107,7 +107,9 @@ def compare(directory: Path, agent: Path, count: int) -> Iterator[Row]:
         script = {"BASELINE": str(directory / "baseline"), "ALERTS": str(directory / "alerts")}
         script |= {"VAULT": server.https, "LOKI": server.https, "CACERT": str(authority.ca_file)}
         service = {"CUSTODES_SOCKET": str(directory / "socket"), "CUSTODES_CONFIG_COPY": str(directory / "copy.json")}
-        with subprocess.Popen([agent, "detect", "--serve", *config], env=service) as resident:
+        with subprocess.Popen(
+            [agent, "detect", "--serve", *config], env=service | {"MALLOC_ARENA_MAX": "1"}
+        ) as resident:
             try:
                 wait_for("the resident process listens", (directory / "socket").exists, 30)
 

@@ -18,10 +18,10 @@ from typing import Any, NamedTuple, Optional
 from ..host.files import Name, explain, new_file
 from ..host.untrusted import load_json
 from .budgets import Budget, LimitExceededError
-from .changes import Change, diff_items
 from .errors import DetectionError
 from .findings import Finding, create_finding
-from .inventory import Inventory, Item, Reader
+from .inventory import Inventory, Reader
+from .items import Change, Item, diff_items
 from .routes import ANY_UID, is_permitted
 from .rules import RULES
 from .scanners import accounts

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import time
 from typing import Union
 
 CHUNK_BYTES = 128 * 2**10
@@ -30,3 +31,13 @@ def read_capabilities(file: Union[str, int]) -> str:
         return f"capabilities {os.getxattr(file, 'security.capability', follow_symlinks=isinstance(file, int)).hex()}"
     except OSError:
         return ""
+
+
+def sign_status(status: os.stat_result) -> tuple[int, ...]:
+    """Return numbers that change with every change of a file. Unlike the modification time, touch cannot set them."""
+    return status.st_dev, status.st_ino, status.st_size, status.st_ctime_ns
+
+
+def is_settled(status: os.stat_result) -> bool:
+    """Return whether only root can write to a file, and a further change would get a later timestamp."""
+    return not status.st_uid and not status.st_mode & 0o022 and status.st_ctime < time.time() - 2

@@ -14,7 +14,8 @@ from ..host.files import FileError
 from . import allowlist, baseline, programs, sweep
 from .baseline import Baseline, BaselineDamaged, BaselineMissing
 from .findings import Finding, Scan, create_finding
-from .inventory import Inventory, Item, Reader, empty_inventory, merge
+from .inventory import Inventory, Reader, empty_inventory, merge
+from .items import Item
 from .packages import Database
 from .programs import run_guarded
 from .scan_state import ScanState
@@ -128,6 +129,7 @@ def collect_inventory(
         return inventory
 
     reader = Reader(root, settings.persistence.skip_directories, old.timestamp if old else 0)
+    reader.known_files = settings.idle.files if settings.idle else {}
     if inventory := run_watched(lambda: collect(reader), MAX_FILE_SECONDS):
         return reader, inventory
     # The abandoned thread may still use the first reader.

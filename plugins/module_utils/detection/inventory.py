@@ -17,12 +17,12 @@ import stat
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
-from stat import S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK
 from typing import Any, NamedTuple, Optional, TypeVar
 
 from .budgets import ENTRY_BYTES, Budget, LimitExceededError, TextBudget
 from .findings import one_line
-from .hashing import hash_file, read_capabilities
+from .hashing import hash_file, is_settled, read_capabilities, sign_status
+from .items import Item, make_item
 from .routes import OPEN_FLAGS, Resolver, Route, SkippedError, open_parent, read_as, read_regular_file
 
 MAX_FILE_BYTES = 4 * 2**20
@@ -38,31 +38,10 @@ MAX_ENTRIES_PER_RUN = 100_000
 MAX_USER_ERRORS = 50
 """Maximum number of blind spots that name a path of a user other than root."""
 
-_KINDS = {S_IFREG: "file", S_IFLNK: "link", S_IFDIR: "folder", S_IFIFO: "fifo", S_IFSOCK: "socket"}
 _NOT_FOUND_ERRNOS = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ESRCH)
 """Error numbers that mean that nothing exists at a path."""
 
 Result = TypeVar("Result")
-
-
-class Item(NamedTuple):
-    """A file, link, directory or account.
-
-    Attributes:
-        rule: the rule that reports its addition, change or deletion, a key of RULES.
-        kind: file, link, folder (a directory), fifo, socket, device or account.
-        sha256: hash of the content (for a link, the target's content), or "" if the content is not read.
-        uid, gid, mode: for a link, these describe the target if its content is read. The mode has twelve bits.
-        note: target of a link, capabilities of a file, state of an account, or size of a file that is too long to hash.
-    """
-
-    rule: str
-    kind: str
-    sha256: str
-    uid: int
-    gid: int
-    mode: int
-    note: str = ""
 
 
 class Inventory(NamedTuple):
@@ -130,6 +109,8 @@ class Reader:
         self._bytes = Budget(MAX_HASHED_BYTES, MAX_HASHED_BYTES)
         self._entries = Budget(MAX_ENTRIES_PER_RUN, 10 * MAX_ENTRIES_PER_RUN)
         self._user_errors = 0
+        self.known_files: dict[str, tuple[object, Item]] = {}
+        """Items that are not read again while their status is the same. A resident process sets this."""
         self.change_times: dict[str, float] = {}
         """The change time of each program in the system directories, in seconds since the epoch."""
         # A resolved path does not show which users' links led to it, so the reader stores that route separately.
@@ -280,16 +261,17 @@ class Reader:
 
     def read_bytes(self, path: str, limit: int = MAX_FILE_BYTES) -> bytes:
         """Return at most `limit` bytes from the start of a regular file. Follow links. Raises OSError."""
-        return b"".join(self._read_chunks(path, limit))
+        return b"".join(self.read_chunks(path, limit))
 
     def hash_whole_file(self, path: str, algorithm: str) -> str:
         """Return the hexadecimal digest of a file, for a comparison with a package. Raises OSError."""
         digest = hashlib.new(algorithm, usedforsecurity=False)
-        for chunk in self._read_chunks(path, MAX_HASHED_FILE_BYTES if self.find_users(path) else 2**31):
+        for chunk in self.read_chunks(path, MAX_HASHED_FILE_BYTES if self.find_users(path) else 2**31):
             digest.update(chunk)
         return digest.hexdigest()
 
-    def _read_chunks(self, path: str, limit: int) -> Iterator[bytes]:
+    def read_chunks(self, path: str, limit: int) -> Iterator[bytes]:
+        """Yield what `read_bytes` returns, in parts. Raises OSError."""
         real_path, route = self._trace(path)
         if not (route.users and real_path.startswith(self._resolver.kernel_directories)):
             yield from read_regular_file(self.root, real_path, route, limit)
@@ -369,15 +351,18 @@ class Reader:
             except OSError as error:
                 if error.errno not in _NOT_FOUND_ERRNOS:
                     raise
-        return _make_item(rule, status, note=target)
+        return make_item(rule, status, note=target)
 
     def _read_file_item(self, name: str, parent: Optional[int], rule: str, route: Route) -> Item:
+        known = None if route.users else self.known_files.get(name)
+        if known and known[0] == sign_status(os.lstat(name)) and known[1].rule == rule:
+            return known[1]
         handle = os.open(name, OPEN_FLAGS, dir_fd=parent)
         try:
             status = os.fstat(handle)
             # The file may have been replaced since it was checked.
             if not stat.S_ISREG(status.st_mode):
-                return _make_item(rule, status)
+                return make_item(rule, status)
             payer = route.payer or status.st_uid
             digest, length = hash_file(handle, status.st_size, min(MAX_HASHED_FILE_BYTES, self._bytes.get_rest(payer)))
             note = read_capabilities(handle) if rule == "persistence.setuid" else ""
@@ -386,14 +371,12 @@ class Reader:
         self._charge_bytes(payer, length)
         if length == MAX_HASHED_FILE_BYTES < status.st_size:
             note += f"{status.st_size} bytes, changed at {status.st_ctime_ns}"
-        return _make_item(rule, status, digest, note)
+        item = make_item(rule, status, digest, note)
+        if not route.users and is_settled(status):
+            self.known_files[name] = sign_status(status), item
+        return item
 
     def _charge_bytes(self, payer: int, length: int) -> None:
         self._bytes.charge(payer, length)
         if self._bytes.get_rest(payer) <= 0:
             raise LimitExceededError(f"There are more than {MAX_HASHED_BYTES} bytes to hash; the rest was not scanned.")
-
-
-def _make_item(rule: str, status: os.stat_result, sha256: str = "", note: str = "") -> Item:
-    kind = _KINDS.get(stat.S_IFMT(status.st_mode), "device")
-    return Item(rule, kind, sha256, status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode), note)

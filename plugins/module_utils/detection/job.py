@@ -18,11 +18,11 @@ from ..notify import delivery, spool
 from . import alert_log as alerts
 from . import baseline, programs, sweep
 from .baseline import Baseline, BaselineDamaged, BaselineMissing
-from .changes import Change, diff_items
 from .errors import DetectionError
 from .findings import Finding, Scan, create_finding, one_line
 from .host_scan import ScanResult, collect_inventory, list_listeners, scan_host, write_baseline
 from .inventory import Inventory, Reader
+from .items import Change, diff_items
 from .programs import run_guarded
 from .rules import SEVERITIES
 from .scan_state import ScanState, back_up_damaged_file, format_utc

@@ -129,6 +129,15 @@ class Database:
         except OSError:
             return b""
 
+    def _read_lines(self, path: str) -> Iterator[bytes]:
+        """Yield the lines of one of dpkg's files. A list of the checksums of a large package would take 10 MiB."""
+        rest = b""
+        with suppress(OSError):
+            for chunk in self._reader.read_chunks(path, MAX_DPKG_FILE_BYTES):
+                *lines, rest = (rest + chunk).split(b"\n")
+                yield from lines
+        yield rest
+
     def _stat(self, path: str) -> os.stat_result:
         return os.lstat(self._reader.root + path)
 
@@ -162,7 +171,7 @@ class Database:
         moved = {old: new for old, new in zip(diversions[::3], diversions[1::3]) if new in names}
         if any(name.startswith("/etc/") for name in names):
             package = ""
-            for line in os.fsdecode(self.read(STATUS)).split("\n"):
+            for line in map(os.fsdecode, self._read_lines(STATUS)):
                 if line.startswith("Package: "):
                     package = line[len("Package: ") :]
                 elif line.startswith(" /etc/") and line.split()[0] in names:
@@ -175,7 +184,7 @@ class Database:
                     yield line[34:], line[:32], "ucf", False
         wanted = {os.fsencode(name[1:]) for name in (*names, *moved)}
         for unpacked, package in self._list_dpkg_packages():
-            for row in self.read(f"{INFO}/{package}.md5sums").split(b"\n"):
+            for row in self._read_lines(f"{INFO}/{package}.md5sums"):
                 # The packages of some vendors have only one space, or a path that starts with "/" or "./".
                 if (relative := row[33:].lstrip(b" *./")) in wanted:
                     listed = os.fsdecode(b"/" + relative)

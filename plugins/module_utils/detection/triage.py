@@ -11,8 +11,8 @@ import stat
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 
-from .changes import Change
 from .inventory import MAX_FILE_BYTES, Inventory, Reader
+from .items import Change
 from .packages import INFO, Database, Verdict, list_names
 from .scanners import accounts
 from .scanners.signs import get_kind

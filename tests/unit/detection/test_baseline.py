@@ -26,7 +26,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.bas
     write,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import Inventory, Item
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import Inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.items import Item
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from hypothesis import given

@@ -9,6 +9,7 @@ import errno
 import hashlib
 import os
 import socket
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -19,11 +20,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.hashing import CHUNK_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import (
     Inventory,
-    Item,
     Reader,
     empty_inventory,
     merge,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.items import Item
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.detection.tree import Tree
@@ -344,3 +345,19 @@ def test_resolved_path_has_no_links_and_is_within_the_root(
     with suppress(OSError):
         resolved_path = tree.reader().resolve_path("/" + "/".join(names))
         assert os.path.realpath(tree.real_path(resolved_path)) == str(tree.real_path(resolved_path)).rstrip("/")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only the files of root are remembered")
+def test_a_remembered_file_is_read_again_after_a_change(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+    file, reader, inventory = tree.file("/etc/crontab", "one"), tree.reader(), empty_inventory()
+    reader.add_file(inventory, "/etc/crontab", "schedule.cron")
+    assert not reader.known_files, "a change within the same clock tick would keep the timestamp"
+    monkeypatch.setattr(time, "time", lambda: file.stat().st_ctime + 10)
+    reader.add_file(inventory, "/etc/crontab", "schedule.cron")
+    assert reader.known_files
+    before = file.stat()
+    while file.stat().st_ctime_ns == before.st_ctime_ns:
+        file.write_text("two")
+        os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
+    reader.add_file(inventory, "/etc/crontab", "schedule.cron")
+    assert inventory.items["/etc/crontab"].sha256 == hashlib.sha256(b"two").hexdigest()

@@ -15,7 +15,8 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import packages, sweep
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.baseline import Change, diff_items
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import Item, empty_inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import empty_inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.items import Item
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.triage import Triage
 from unit.detection.tree import Tree
 

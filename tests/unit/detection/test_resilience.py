@@ -133,12 +133,12 @@ def test_an_idle_process_is_skipped_until_it_runs_or_loses_its_file(
             for one in processes.scan(Proc(str(tmp_path)), processes.Options.from_config({}), (), memory).findings
         ]
 
-    for pid in (60, 61):
-        (tree.process(pid, "a", "/opt/a", ["a"]) / "environ").touch()
+    for pid, exe in ((60, "/opt/a"), (61, "/opt/b")):
+        (tree.process(pid, "a", exe, ["a"]) / "environ").touch()
     assert scan() == []
     (tmp_path / "60/cmdline").write_bytes(b"a\0--donate-level\0")
     (tmp_path / "61/exe").unlink()
-    (tmp_path / "61/exe").symlink_to("/opt/a (deleted)")
+    (tmp_path / "61/exe").symlink_to("/opt/b (deleted)")
     assert scan() == ["process.deleted_executable"]
     cpu_time[0] = 2
     assert scan() == ["process.miner_arguments", "process.deleted_executable"]

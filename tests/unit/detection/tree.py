@@ -11,10 +11,10 @@ from typing import Union
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import (
     Inventory,
-    Item,
     Reader,
     merge,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.items import Item
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
     persistence,
 )

@@ -14,7 +14,8 @@ import re
 from collections import Counter
 from typing import NamedTuple
 
-from ..inventory import MAX_FILE_BYTES, Inventory, Item, Reader, empty_inventory
+from ..inventory import MAX_FILE_BYTES, Inventory, Reader, empty_inventory
+from ..items import Item
 
 PASSWD = "/etc/passwd"  # noqa: S105 - holds no password
 SHADOW, GROUP, GSHADOW = "/etc/shadow", "/etc/group", "/etc/gshadow"

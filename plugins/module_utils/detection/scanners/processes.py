@@ -135,7 +135,8 @@ class _ProcessScanner:
         self._groups: dict[tuple[str, ...], Group] = {}
         self._quota = Quota(self.blind_spots)
         self._named_like_miners: dict[str, Group] = {}
-        self._harmless: set[tuple[str, str, bytes]] = set()
+        self._harmless_names: set[tuple[str, str, str]] = set()
+        self._unmoved: set[tuple[str, str]] = set()
         self._networks: dict[str, str] = {}
 
     def add_blind_spot(self, message: str) -> None:
@@ -154,11 +155,15 @@ class _ProcessScanner:
 
     def scan_unless_idle(self, pid: str, idle: IdleProcesses) -> None:
         cpu_time, known = read_cpu_time(pid), idle.previous.get(pid)
-        with suppress(OSError):
-            # Another process can delete the executable.
-            if known and known[0] == cpu_time > 0 and self._proc.read_link(f"{pid}/exe") == known[1]:
+        if known and known[0] == cpu_time > 0:
+            if known[1:] not in self._unmoved:
+                # Another process can delete the executable. One check covers all processes of the program.
+                with suppress(OSError):
+                    if self._proc.read_link(f"{pid}/exe") == known[1]:
+                        self._unmoved.add(known[1:])
+                        self._networks.setdefault(known[2], pid)
+            if known[1:] in self._unmoved:
                 idle.current[pid] = known
-                self._networks.setdefault(known[2], pid)
                 return
         if harmless := self.scan_process(pid):
             idle.current[pid] = (cpu_time, sys.intern(harmless[0]), sys.intern(harmless[1]))
@@ -223,26 +228,30 @@ class _ProcessScanner:
         if thread:
             self.scan_process(thread)
 
-    def _check_text(self, process: Process) -> list[Sign]:
-        """Check the names and the arguments. Cached, because hosts run the same programs many times."""
-        pid, exe, name, command, _kind = process
-        if (exe, name, command) in self._harmless:
+    def _check_names(self, process: Process) -> list[Sign]:
+        """Cached, because hosts run the same programs many times."""
+        exe, name, title = key = process.exe, process.name, _get_title(process.command)
+        if key in self._harmless_names:
             return []
-        names, program, title = self._options.names, exe.rpartition("/")[2], _get_title(command)
         signs = []
-        loaded = (path.rpartition("/")[2] for path in (process.arguments[:8] if is_loader(exe) else ()))
-        if hit := next(filter(None, map(names.match, (name, program, _get_invoked_name(title), *loaded))), ""):
+        paths = (exe, _get_invoked_name(title), *(process.arguments[:8] if is_loader(exe) else ()))
+        names = (name, *(path.rpartition("/")[2] for path in paths))
+        if hit := next(filter(None, map(self._options.names.match, names)), ""):
             signs.append(Sign("process.miner_name", f"Process name matches a miner: {hit}.", hit, "low"))
         if claimed := self._kernel_threads.find_imitated_name(process, title):
             summary = f"The process is disguised as a kernel thread: {claimed}."
             signs += [Sign("process.kernel_thread_imitation", summary, claimed)] * self._is_user_program(process)
-        match = self._options.arguments.match(command)
+        elif not (signs or is_loader(exe)) and len(title) + len(exe) < 4096 and len(self._harmless_names) < 512:
+            self._harmless_names.add(key)
+        return signs
+
+    def _check_text(self, process: Process) -> list[Sign]:
+        pid, exe, name, command, _kind = process
+        signs, match = self._check_names(process), self._options.arguments.match(command)
         if match and pid not in self._ancestry and not (exe in _TEXT_TOOLS and not self._proc.get_path_scope(pid)):
             signs.append(Sign("process.miner_arguments", "Mining arguments found.", match))
         if commands.is_too_long(command):
             self._add_named_blind_spot("A command line is too long to be scanned completely", exe or name)
-        elif not (signs or claimed or match) and len(command) + len(exe) < 4096 and len(self._harmless) < 512:
-            self._harmless.add((exe, name, command))
         return signs
 
     def _check_environment(self, process: Process) -> Iterator[Sign]:
@@ -383,4 +392,4 @@ def _get_title(command: bytes) -> str:
 
 def _get_invoked_name(title: str) -> str:
     # Use only the first word, because a title may end with user input, such as the account name in "postgres: xmrig".
-    return title.split(None, 1)[0].rpartition("/")[2] if title.strip() else ""
+    return title.split(None, 1)[0] if title.strip() else ""

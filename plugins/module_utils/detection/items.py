@@ -1,14 +1,43 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare two inventories of a host."""
+"""The items of an inventory, and the changes between two inventories."""
 
 from __future__ import annotations
 
+import os
+import stat
 from collections.abc import Mapping
+from stat import S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK
 from typing import NamedTuple, Optional, cast
 
-from .inventory import Item
+_KINDS = {S_IFREG: "file", S_IFLNK: "link", S_IFDIR: "folder", S_IFIFO: "fifo", S_IFSOCK: "socket"}
+
+
+class Item(NamedTuple):
+    """A file, link, directory or account.
+
+    Attributes:
+        rule: the rule that reports its addition, change or deletion, a key of RULES.
+        kind: file, link, folder (a directory), fifo, socket, device or account.
+        sha256: hash of the content (for a link, the target's content), or "" if the content is not read.
+        uid, gid, mode: for a link, these describe the target if its content is read. The mode has twelve bits.
+        note: target of a link, capabilities of a file, state of an account, or size of a file that is too long to hash.
+    """
+
+    rule: str
+    kind: str
+    sha256: str
+    uid: int
+    gid: int
+    mode: int
+    note: str = ""
+
+
+def make_item(rule: str, status: os.stat_result, sha256: str = "", note: str = "") -> Item:
+    """Return the item for the status of a path."""
+    kind = _KINDS.get(stat.S_IFMT(status.st_mode), "device")
+    return Item(rule, kind, sha256, status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode), note)
 
 
 class Change(NamedTuple):
