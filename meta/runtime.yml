@@ -25,6 +25,8 @@ action_groups:
     - vault_recovery_preflight
     - vault_recovery_risk_info
     - vault_secret_info
+    - vault_secrets_compare
+    - vault_secrets_restore
     - vault_snapshot_access
     - vault_snapshot_backup
     - vault_step_down

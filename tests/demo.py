@@ -19,14 +19,16 @@ from lab.binaries import server
 from lab.cache import cache_directory
 from lab.playbook import RECOVER_VAULT, ROOT, Playbook
 from lab.progress import Progress, table
+from lab.restored import create_login, node_options
 from lab.seed import AppRole, Seed, seed
 from lab.vault import VaultCluster
 
 BACK_UP_VAULT = "tests/lab/playbooks/back-up-vault.yml"
+RECOVER_SECRETS = "playbooks/recover_vault_secrets.yml"
 BUCKET = "vault-snapshots"
 OUTPUT = ROOT / "build" / "demo"
 PAGE = OUTPUT / "recovery.html"
-PARTS = 6
+PARTS = 7
 
 
 def login(role: AppRole) -> dict[str, str]:
@@ -132,6 +134,18 @@ def verify_secrets(lab: Lab, cluster: VaultCluster, root_token: str, seeded: See
     return proofs
 
 
+def restore_secret(lab: Lab, progress: Progress, cluster: VaultCluster, variables: dict[str, Any]) -> str:
+    """Delete a secret with all its versions, and restore it. Raises LabError if it does not come back."""
+    kv = cluster.client(token=variables["vault_secrets_vault"]["token"]).secrets.kv.v2
+    before = kv.read_secret_version("app/database", raise_on_deleted_version=True)["data"]["data"]
+    with progress.task("Delete secret/app/database with all its versions"):
+        kv.delete_metadata_and_all_versions("app/database")
+    progress.play(Playbook(variables, lab.directory / "secrets", None, RECOVER_SECRETS))
+    if kv.read_secret_version("app/database", raise_on_deleted_version=True)["data"]["data"] != before:
+        raise LabError("secret/app/database has another value than before its deletion.")
+    return "secret/app/database was deleted, and is back with its old value"
+
+
 def summary(record: dict[str, Any], proofs: list[str]) -> list[str]:
     """Return the result in a few lines."""
     static = sorted({secret["path"] for secret in record["secrets"] if secret["kind"] != "dynamic"})
@@ -159,6 +173,7 @@ def demo(lab: Lab, progress: Progress) -> None:
     progress.part("Start a cluster and fill it")
     cluster, seeded = start(lab, progress)
     inventory, root_token, store = lab.inventory(cluster), cluster.root_token, create_store(lab)
+    node = {**node_options(lab, cluster, lab.directory / "restored"), **create_login(cluster)}
     progress.part("Back the cluster up to S3, with the module vault_snapshot_backup")
     back_up(lab, progress, inventory, seeded, store)
     progress.part("Lose the cluster")
@@ -169,6 +184,16 @@ def demo(lab: Lab, progress: Progress) -> None:
     progress.part("Read secrets with a token that the lost cluster had issued")
     with progress.task("Read a secret from every node"):
         proofs = verify_secrets(lab, cluster, root_token, seeded)
+    progress.part("Delete one secret, and bring it back with the playbook recover_vault_secrets.yml")
+    variables = {
+        "vault_secrets_vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": root_token},
+        "vault_secrets_store": store,
+        "vault_secrets_node": node,
+        "vault_secrets_paths": "secret/app/database",
+        "vault_secrets_directory": str(lab.directory / "secrets"),
+        "vault_secrets_confirm": "1 prod",
+    }
+    proofs.append(restore_secret(lab, progress, cluster, variables))
     progress.part("Result")
     for line in summary(record, proofs):
         progress.line(line)

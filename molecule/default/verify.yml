@@ -18,6 +18,9 @@
 - name: Verify that the canary runs beside the snapshot agent
   ansible.builtin.import_playbook: verify/canary.yml
 
+- name: Verify that the timer restores the snapshot without an operator
+  ansible.builtin.import_playbook: verify/restore_test.yml
+
 - name: Delete all data, and recover the cluster from that snapshot
   ansible.builtin.import_playbook: verify/total_loss.yml
 

@@ -155,6 +155,11 @@ passport:
   returned: success
   type: dict
   sample: {seal_type: shamir, shares: 5, threshold: 3, versions: [1.21.4], leases: {database/creds/readonly: 31}}
+restore_test:
+  description: Result of the snapshot's last restore test, or null if the store has none.
+  returned: success
+  type: dict
+  sample: {result: passed, tested_at: "2026-11-24T04:00:00+00:00", seconds: 14, problem: ""}
 rekey:
   description: Warning that the cluster's keys changed after this snapshot was taken. V(null) if no newer snapshot shows
     a key change.

@@ -16,7 +16,15 @@ import yaml
 from lab.playbook import FEWER_FORKS, ROOT, Playbook
 
 PLAYBOOKS = sorted(path.name for path in (ROOT / "playbooks").glob("*.yml") if "-" not in path.name)
-GROUPS = ("vault", "alertmanager", "prometheus", "watchdog", "ca_rotation_clients", "dr_drill_controller")
+GROUPS = (
+    "vault",
+    "alertmanager",
+    "prometheus",
+    "watchdog",
+    "ca_rotation_clients",
+    "dr_drill_controller",
+    "vault_restore_test",
+)
 ROLES = sorted(path.name for path in (ROOT / "roles").iterdir() if path.is_dir())
 RUN_BY_A_PLAYBOOK = {"vault_recovery", "vault_quorum", "ca_rotation", "dr_drill"}
 

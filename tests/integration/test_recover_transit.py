@@ -10,6 +10,7 @@ from pathlib import Path
 from integration.run_ansible import Ansible
 from lab import Lab
 from lab.playbook import FORKED_MODULES, make_origin
+from lab.restored import node_options, restore
 
 
 def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible, tmp_path: Path) -> None:
@@ -37,6 +38,12 @@ def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible,
             vault_binary=str(transit.server.path),
         )
         assert escrow.get("changed") is True, escrow
+
+        # A restored node reaches the transit cluster by name, and reads its CA certificate from this host.
+        node = {**node_options(lab, origin.cluster, tmp_path / "work"), "read_only_paths": [str(transit.ca_file)]}
+        node["seal_options"]["address"] = node["seal_options"]["address"].replace("127.0.0.1", "localhost")
+        with restore(origin.snapshots, **node, key_shares=origin.keys) as client:
+            assert client.request("GET", origin.seed.canary_v1)["data"] == origin.seed.value
 
         origin.cluster.destroy()
         transit.client().sys.seal()

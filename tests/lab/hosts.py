@@ -47,7 +47,7 @@ _PACKAGES = {
 
 _INCLUDE = (
     "systemd,systemd-sysv,dbus,python3,python3-apt,python3-packaging,python3-venv,sudo,iproute2,procps,curl,"
-    "ca-certificates,cron,openssh-server,unzip"
+    "ca-certificates,cron,openssh-server,unzip,bubblewrap"
 )
 _SUITE, _PYTHON = "bookworm", "3.11"
 _PATH = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
@@ -218,7 +218,7 @@ class Hosts:
             ]
         # Without SYS_ADMIN, systemd starts units without their sandbox.
         # Without SYS_PTRACE, root cannot see the programs of other processes, unlike on a real host.
-        rights = ["--systemd=always", "--cap-add=SYS_ADMIN,SYS_PTRACE", "--security-opt=seccomp=unconfined"]
+        rights = ["--systemd=always", "--cap-add=SYS_ADMIN,SYS_PTRACE,NET_ADMIN", "--security-opt=seccomp=unconfined"]
         # AppArmor's profile for containers denies all mounts, and SELinux denies the read-only volumes.
         rights += ["--security-opt=apparmor=unconfined", "--security-opt=label=disable"]
         network = ["--network", self._run, "--network-alias", name, "--hostname", name]

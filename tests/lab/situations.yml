@@ -495,6 +495,24 @@ situations:
       'vault_snapshot_last_run_result{result="failed"}': [0, 1, 0]
       'vault_snapshot_last_run_result{result="skipped"}': [0, 0, 1]
 
+  - alert: VaultRestoreTestFailed
+    fault: A restore test fails
+    near_miss: A restore test passes
+    measured: 19
+    job: node
+    series:
+      'vault_snapshot_restore_result{result="passed"}': [1, 0, 1]
+      'vault_snapshot_restore_result{result="failed"}': [0, 1, 0]
+
+  - alert: VaultRestoreTestStale
+    fault: The last restore test passed eight days ago
+    near_miss: It passed seven days ago
+    measured: 619
+    budget: 660
+    job: node
+    series:
+      vault_snapshot_last_restored_timestamp_seconds: ["now-60", "now-691201", "now-604800"]
+
   - alert: VaultSnapshotDestinationFailed
     fault: An optional destination fails
     near_miss: The whole backup fails

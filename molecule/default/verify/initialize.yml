@@ -64,3 +64,22 @@
       until: written.status == 200
       retries: 20
       delay: 1
+
+    - name: Create the login of the restore test
+      ansible.builtin.uri:
+        url: "{{ api }}/{{ item.key }}"
+        method: POST
+        body: "{{ item.value }}"
+        status_code: [204, 400]
+      loop: "{{ requests | dict2items }}"
+      vars:
+        requests:
+          sys/auth/approle: {type: approle}
+          sys/policies/acl/restore-test: {policy: 'path "secret/data/dr/*" { capabilities = ["read"] }'}
+          auth/approle/role/restore-test: {role_id: restore-test, token_policies: restore-test, secret_id_bound_cidrs: 192.0.2.1/32}
+
+    - name: Issue the secret ID of the restore test
+      ansible.builtin.uri:
+        url: "{{ api }}/auth/approle/role/restore-test/secret-id"
+        method: POST
+      register: restore_login

@@ -17,6 +17,7 @@ from ..errors import ConfigError
 from .canary import Canary
 from .dead_letters import DeadLetters
 from .detect import Detect
+from .restore_test import RestoreTest
 from .snapshot import Snapshot
 from .watchdog import Watchdog
 
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 EXIT_USAGE = 2
 
 
-COMMANDS = (Canary, DeadLetters, Detect, Snapshot, Watchdog)
+COMMANDS = (Canary, DeadLetters, Detect, RestoreTest, Snapshot, Watchdog)
 
 
 def main(

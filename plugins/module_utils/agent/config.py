@@ -19,8 +19,9 @@ from ..host.files import RENAME_ADVICE, FileError, explain, read_json, read_secr
 CREDENTIAL_SUFFIX = "_credential"
 SECRET_OPTIONS = frozenset(
     {"token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token", "secret_key", "session_token"}
+    | {"restored_secret_id", "current_key", "previous_key", "client_secret"}
 )
-"""Vault authentication and snapshot store options that are treated as secrets in every section."""
+"""Options of logins, snapshot stores and seals that are treated as secrets in every section."""
 
 
 def read_config(path: str, environ: Mapping[str, str], problems: Optional[list[str]] = None) -> dict[str, Any]:

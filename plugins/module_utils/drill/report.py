@@ -27,7 +27,11 @@ PART_LABELS = {
     "host_detection": "Host detection",
     "monitoring": "Monitoring",
 }
-TREND_TITLES = {"rto_seconds": "Recovery time of Vault (RTO)", "rpo_seconds": "Age of the Vault snapshot (RPO)"}
+TREND_TITLES = {
+    "rto_seconds": "Recovery time of Vault (RTO)",
+    "rpo_seconds": "Age of the Vault snapshot (RPO)",
+    "restore_test_seconds": "Duration of the restore test of that snapshot",
+}
 NOT_CHECKED = (
     "This report does not verify signatures, and cannot detect that the newest records were removed or that all "
     "records were rewritten. To check for these, run the verify_drill_records playbook."

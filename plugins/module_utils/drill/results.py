@@ -27,6 +27,8 @@ def vault_result(record: Mapping[str, Any], file: str, attempts: int) -> Result:
     snapshot, canaries = record["snapshot"], record["secrets"]
     readable = sum(bool(canary["readable"]) for canary in canaries)
     measured = {name: record[name] for name in ("rto_seconds", "rpo_seconds") if record[name] is not None}
+    if (test := snapshot.get("restore_test")) and test["result"] == "passed":
+        measured["restore_test_seconds"] = test["seconds"]
     return {
         "measured": record["rto_seconds"],
         "measurements": measured,

@@ -19,7 +19,7 @@ from .journal import Journal
 
 RECOVERED, FAILED = "recovered", "failed"
 RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
-SNAPSHOT_FIELDS = ("path", "store", "taken_at", "index", "sha256", "size", "manifest")
+SNAPSHOT_FIELDS = ("path", "store", "taken_at", "index", "sha256", "size", "manifest", "restore_test")
 """Fields of the snapshot in the record."""
 
 

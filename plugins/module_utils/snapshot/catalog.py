@@ -19,6 +19,7 @@ from ..text import escape_line
 from .errors import InvalidResponseError, ManifestError, RefusedError, StoreError
 from .ignored import describe_ignored
 from .names import time_in_name
+from .restore_tests import read_restore_test
 from .stores.base import Store, StoredSnapshot, check_name
 
 MAX_CLOCK_SKEW = timedelta(days=1)
@@ -329,6 +330,7 @@ def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datet
         if snapshot["verified"] and manifest.get("size") != snapshot["size"]:
             status = "wrong size"
         status = "unreadable manifest" if snapshot["problem"] else "flagged" if snapshot["flagged"] else status
+        status += f", restore test {snapshot['restore_test']['result']}" if snapshot["restore_test"] else ""
         rows.append([snapshot["name"], age, size, manifest.get("seal_type") or "unknown", status, snapshot["store"]])
     if len({snapshot["store"] for snapshot in descriptions}) < 2:
         rows = [row[:-1] for row in rows]
@@ -372,6 +374,7 @@ def _describe(copy: Copy) -> dict[str, Any]:
         "flagged": (manifest or {}).get("flagged"),
         "problem": problem,
         "manifest": manifest,
+        "restore_test": read_restore_test(copy.store, copy.entry, manifest),
     }
 
 

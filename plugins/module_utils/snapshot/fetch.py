@@ -32,10 +32,11 @@ from .ignored import describe_ignored, list_ignored
 from .manifest import check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
 from .names import SUFFIX, taken_at
 from .not_found import describe_not_found
+from .restore_tests import describe_damage, read_restore_test
+from .selection import LATEST, PREVIOUS, select_candidates
 from .stores.base import Store, StoredSnapshot, is_valid_name, limit_size
 from .stores.filesystem import FilesystemStore
 
-LATEST, PREVIOUS = "latest", "previous"
 _MAX_REJECTED = 100
 
 
@@ -61,6 +62,7 @@ class FetchResult:
         unreachable: stores that could not be read, with ``store`` and ``problem``.
         warnings: reasons to doubt the chosen snapshot.
         rekey: warning that the cluster's keys changed later, or None if no newer snapshot shows a key change.
+        restore_test: see `read_restore_test`.
     """
 
     copy: Copy
@@ -72,6 +74,7 @@ class FetchResult:
     unreachable: list[dict[str, str]] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     rekey: str | None = None
+    restore_test: dict[str, Any] | None = None
 
     def to_dict(self) -> dict[str, Any]:
         """Return the result of the module."""
@@ -86,6 +89,7 @@ class FetchResult:
             "manifest": self.manifest,
             "passport": (facts or self.manifest or {}).get("passport"),
             "rekey": self.rekey,
+            "restore_test": self.restore_test,
             "store_clock_offset": getattr(self.copy.store, "clock_offset", None),
             "rejected": self.rejected,
             "unreachable": self.unreachable,
@@ -129,7 +133,7 @@ def fetch(
         fetched.warnings = _get_copy_warnings(fetched, expects_manifest=True)
         return fetched
 
-    chosen = _select_candidates(copies, name, now)
+    chosen = select_candidates(copies, name, now)
     fetched, rejected = _find_first_usable(
         chosen, load_copy, candidates, by_name=name.endswith(SUFFIX), skip_newest=name == PREVIOUS, seal_type=seal_type
     )
@@ -257,7 +261,12 @@ def _find_first_usable(
             if skip_newest and skipped in ("", name):
                 skipped = name
                 continue
+            restore_test = read_restore_test(copy.store, copy.entry, manifest)
+            # This counts as tried, so that forged results cannot force the choice of an arbitrarily old snapshot.
+            if not by_name and (damage := describe_damage(restore_test)):
+                raise _RejectedError(damage)  # noqa: TRY301
             fetched = load_copy(copy, manifest)
+            fetched.restore_test = restore_test
         except (FileError, SnapshotError, _RejectedError) as error:
             # Archived snapshots do not count as tried. If they did, they could use up all candidates before the search
             # reaches an older, readable copy in another store.
@@ -283,26 +292,6 @@ def _find_first_usable(
 
 def _reject(copy: Copy, problem: str) -> dict[str, str]:
     return {"name": copy.entry.name, "store": copy.store.label, "problem": problem[:2000]}
-
-
-def _select_candidates(copies: list[Copy], name: str, now: datetime) -> list[Copy]:
-    if name in (LATEST, PREVIOUS):
-        return sort_newest_first(copies, now)
-    if name.endswith(SUFFIX):
-        return sorted(
-            (copy for copy in copies if copy.entry.name == name), key=lambda copy: not copy.entry.has_manifest
-        )
-    try:
-        # Python 3.9 does not support the suffix Z.
-        cutoff = datetime.fromisoformat(name[:-1] + "+00:00" if name.endswith("Z") else name)
-    except ValueError:
-        raise SnapshotError(
-            f"'{name}' is not a valid snapshot. Use '{LATEST}', '{PREVIOUS}', a snapshot name ending in {SUFFIX}, or a "
-            "time such as 2026-11-24T05:30:00Z."
-        ) from None
-    if cutoff.tzinfo is None:
-        raise SnapshotError(f"The time '{name}' has no time zone. Add Z for UTC, or an offset such as +01:00.")
-    return sort_newest_first((copy for copy in copies if copy.entry.taken_at <= cutoff), now)
 
 
 def _get_copy_warnings(fetched: FetchResult, *, expects_manifest: bool) -> list[str]:

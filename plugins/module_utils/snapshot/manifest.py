@@ -35,7 +35,7 @@ _MAX_DEPTH = 8
 DEPENDENCIES: Mapping[str, Any] = {
     "audit_devices": [dict.fromkeys(("path", "type", "file_path", "mode", "address", "socket_type"), str)],
     "plugins": [dict.fromkeys(("type", "name", "version", "command", "sha256", "oci_image"), str)],
-    "mounts": [dict.fromkeys(("path", "type", "plugin_version", "running_sha256"), str)],
+    "mounts": [dict.fromkeys(("path", "type", "uuid", "plugin_version", "running_sha256"), str)],
     "quotas": [{"name": str, "path": str, "rate": int, "interval": int, "block_interval": int}],
     "recovery_login": {"role": str, "secret_ids": int, "newest_created": int, "last_expiry": int},
     "lease_expiry": {str: [int]},

@@ -6,13 +6,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import suppress
 from datetime import datetime
 
 from ..host.files import FileError
 from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, may_affect_one_item
 from .generations import read_generations
 from .retention import Retention, select_for_deletion
-from .stores.base import MAX_NAME_BYTES, Store, StoredSnapshot
+from .stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, get_restore_test_name
 
 MAX_FAILED_DELETIONS = 3
 """This many consecutive failures, other than refusals, indicate a problem with the store itself."""
@@ -89,6 +90,9 @@ def delete_snapshots(store: Store, entries: Sequence[StoredSnapshot]) -> Iterato
                 break
         else:
             failure_count = 0
+            if entry.has_restore_test:
+                with suppress(FileError):
+                    store.delete(get_restore_test_name(entry.name))
             yield entry.name
     if errors:
         raise errors[0]

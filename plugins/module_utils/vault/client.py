@@ -198,6 +198,11 @@ class VaultClient:
             )
         self._transport.token = value
 
+    @property
+    def uses_proxy(self) -> bool:
+        """Whether the requests go through an HTTP proxy."""
+        return bool(self._transport.proxy)
+
     def for_node(self, url: str) -> VaultClient:
         """Return a client with the same token for another node of the cluster."""
         return VaultClient(replace(self.connection, url=url), self.token, self._sleep)

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
@@ -31,6 +31,7 @@ class Connection:
         tls_server_name: name that the certificate must have, instead of the host of the URL.
         resolve: ``HOST:PORT`` to connect to, by the ``HOST:PORT`` of a URL.
         kubernetes: ``namespace``, ``statefulset``, ``kubeconfig`` and ``context`` of the pods to connect to.
+        connect: function that takes a timeout and returns a connected socket, for a node in a network namespace.
     """
 
     url: str
@@ -45,6 +46,7 @@ class Connection:
     tls_server_name: Optional[str] = None
     resolve: Optional[Mapping[str, str]] = None
     kubernetes: Optional[Mapping[str, Any]] = None
+    connect: Optional[Callable[[float], Any]] = None
 
     def __post_init__(self) -> None:
         try:

@@ -38,7 +38,8 @@ class Route:
         self._address = (self._url.hostname or "", self._url.port or (80 if self._url.scheme == "http" else 443))
         self._pod = self._address[0].partition(".")[0]
         self._forward: Optional[PortForward] = None
-        self.is_direct = not kubernetes and self._address not in self._resolve
+        self._custom_connect = connection.connect
+        self.is_direct = not (kubernetes or connection.connect) and self._address not in self._resolve
         if kubernetes and resolve:
             raise VaultConfigError("Cannot use both resolve and kubernetes to reach the nodes. Remove one of them.")
         if kubernetes and not re.fullmatch(rf"{re.escape(kubernetes['statefulset'])}-\d+", self._pod):
@@ -81,7 +82,9 @@ class Route:
         cause = self._forward.read_error() if self._forward and isinstance(error, VaultUnreachableError) else None
         return _convert(cause) if cause else error
 
-    def _connect(self, timeout: float) -> socket.socket:
+    def _connect(self, timeout: float) -> Any:
+        if self._custom_connect:
+            return self._custom_connect(timeout)
         if not self._kubernetes:
             return socket.create_connection(self._resolve[self._address], timeout)
         try:

@@ -85,3 +85,28 @@ groups:
             Either no run has ever succeeded, or node_exporter does not read the metrics file.{{ if $labels.cluster }} The node_exporter
             targets of the Vault hosts need the same cluster label as the Vault targets.{{ end }}{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-metrics-missing.md
+
+      - alert: VaultRestoreTestFailed
+        expr: vault_snapshot_restore_result{result="passed"} == 0
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The restore test of the newest Vault snapshot failed on {{ $labels.instance }}.
+          description: >-
+            A recovery from this snapshot may fail too. For the reason, run "custodes restore-test --last" on
+            {{ $labels.instance }}.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-restore-test-failed.md
+
+      # The limit allows a weekly test.
+      - alert: VaultRestoreTestStale
+        expr: time() - vault_snapshot_last_restored_timestamp_seconds > (8 * 86400)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: No Vault snapshot has passed a restore test on {{ $labels.instance }} for more than eight days.
+          description: >-
+            Either the tests fail, or custodes-restore-test.timer does not start them. It is unknown whether the recent
+            snapshots can be restored.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-restore-test-stale.md

@@ -1,5 +1,5 @@
 ---
-# The vault_canary role also runs these tasks.
+# The roles vault_canary and vault_restore_test also run these tasks.
 - name: Gather the operating system family if the play has not gathered it
   ansible.builtin.setup:
     gather_subset: [min]

@@ -36,6 +36,13 @@ def test_vault_result_lists_the_checks_that_did_not_run() -> None:
     assert "not checked: audit devices" in results.vault_result(record, "r", 1)["evidence"]
 
 
+def test_the_restore_test_of_the_snapshot_is_a_measurement() -> None:
+    snapshot = {"path": "a", "taken_at": "", "sha256": "", "restore_test": {"result": "passed", "seconds": 12}}
+    assert (
+        results.vault_result({**RECOVERY, "snapshot": snapshot}, "r", 1)["measurements"]["restore_test_seconds"] == 12
+    )
+
+
 def test_vault_snapshot_of_unknown_age() -> None:
     assert results.vault_result({**RECOVERY, "rpo_seconds": None}, "r", 1)["measurements"] == {"rto_seconds": 14.2}
 

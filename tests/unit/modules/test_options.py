@@ -14,7 +14,14 @@ from typing import Any
 import pytest
 import yaml
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.custodes.security_dr.plugins.doc_fragments import alerts, auth, ca, connection, store
+from ansible_collections.custodes.security_dr.plugins.doc_fragments import (
+    alerts,
+    auth,
+    ca,
+    connection,
+    restored_node,
+    store,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils import module as glue
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
 from unit.modules.runner import PACKAGE, Spec, accepted_options, documented_options
@@ -32,6 +39,7 @@ FRAGMENTS = {
     "custodes.security_dr.auth": auth.ModuleDocFragment.DOCUMENTATION,
     "custodes.security_dr.ca": ca.ModuleDocFragment.DOCUMENTATION,
     "custodes.security_dr.alerts": alerts.ModuleDocFragment.DOCUMENTATION,
+    "custodes.security_dr.restored_node": restored_node.ModuleDocFragment.DOCUMENTATION,
     "custodes.security_dr.store": store.ModuleDocFragment.DOCUMENTATION,
 }
 

@@ -40,12 +40,14 @@ class StoredSnapshot:
         size: Size of the archive in bytes.
         has_manifest: True if ``<name>.json`` exists. A backup writes it last, after it has verified the copy. A
             snapshot without a manifest was never verified in this store.
+        has_restore_test: True if the result of a restore test exists, see `get_restore_test_name`.
     """
 
     name: str
     taken_at: datetime
     size: int
     has_manifest: bool
+    has_restore_test: bool = False
 
 
 class Writer(Protocol):
@@ -105,6 +107,11 @@ class Store(Protocol):
 
     def warnings(self) -> list[str]:
         """Return a warning for each recommended setting that this store does not have."""
+
+
+def get_restore_test_name(name: str) -> str:
+    """Return the name under which a snapshot's restore test is stored. Like a lock, it is only a manifest."""
+    return f"{name[: -len(SUFFIX)]}.restore-test{SUFFIX}"
 
 
 def is_valid_name(name: str) -> bool:

@@ -27,6 +27,7 @@ from .base import (
     StoredSnapshot,
     check_name,
     find_ignored_names,
+    get_restore_test_name,
     is_valid_name,
     sort_newest_first,
 )
@@ -101,9 +102,8 @@ class FilesystemStore:
                     with suppress(FileNotFoundError):
                         status = entry.stat(follow_symlinks=False)
                         timestamp = taken_at(name, status.st_mtime)
-                        snapshots.append(
-                            StoredSnapshot(name, timestamp, status.st_size, name + MANIFEST_SUFFIX in files)
-                        )
+                        neighbors = (one + MANIFEST_SUFFIX in files for one in (name, get_restore_test_name(name)))
+                        snapshots.append(StoredSnapshot(name, timestamp, status.st_size, *neighbors))
         except FileNotFoundError:
             self._check_parent()
             return []

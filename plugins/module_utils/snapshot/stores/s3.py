@@ -25,6 +25,7 @@ from .base import (
     StoredSnapshot,
     check_name,
     find_ignored_names,
+    get_restore_test_name,
     is_valid_name,
     limit_size,
     sort_newest_first,
@@ -119,6 +120,7 @@ class S3Store:
                 taken_at(name, entry["LastModified"].timestamp()),
                 _clamp_size(entry["Size"]),
                 name + MANIFEST_SUFFIX in objects,
+                get_restore_test_name(name) + MANIFEST_SUFFIX in objects,
             )
             for name, entry in objects.items()
             if is_valid_name(name)

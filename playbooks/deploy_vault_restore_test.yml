@@ -1,0 +1,28 @@
+---
+# Deploys a timer that proves the newest snapshot by restoring it on an isolated node.
+#
+#   ansible-playbook -i inventory custodes.security_dr.deploy_vault_restore_test
+#
+# vault_restore_test_hosts  Host on which the timer runs. Default: the inventory group `vault_restore_test`.
+#
+# All other options are in roles/vault_restore_test/defaults/main.yml. See docs/guides/vault-restore-test.md.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_allow_tags: true
+        __check_limit_any_host_in: ["{{ vault_restore_test_hosts | default('vault_restore_test') }}"]
+
+- name: Deploy the restore test
+  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
+  hosts: "{{ vault_restore_test_hosts | default(hostvars['localhost'].vault_restore_test_hosts) | default('vault_restore_test') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  roles:
+    - role: custodes.security_dr.vault_restore_test

@@ -1,0 +1,51 @@
+---
+# List what has changed between two snapshots. Changes nothing.
+#
+#   ansible-playbook custodes.security_dr.diff_vault_snapshots -e @recovery.yml --ask-vault-pass -e vault_diff_old=2026-11-23T12:00:00Z
+#
+# vault_diff_old, vault_diff_new  A snapshot name, or a time that selects the newest snapshot before it. Default: previous and latest.
+# vault_diff_depth  storage (default) needs no key. objects restores both snapshots, and also names KV version 2 secrets.
+# vault_diff_json  Set to true to print all differences as JSON instead of the table.
+# vault_secrets_store, vault_secrets_node, vault_secrets_paths  Same as in recover_vault_secrets. Only the depth objects needs the last two.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_any_host_in: [localhost]
+
+- name: Compare two Vault snapshots
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars:
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+    __vault_diff_store: "{{ vault_secrets_store | default(vault_recovery_store) | default({}) }}"
+  module_defaults:
+    custodes.security_dr.vault_snapshot_diff_info: "{{ vault_secrets_node | default({}) }}"
+  tasks:
+    - name: Fail if no store is set
+      ansible.builtin.fail:
+        msg: "Cannot compare snapshots: set vault_recovery_store or vault_secrets_store."
+      when: __vault_diff_store | length == 0
+
+    - name: Compare the snapshots
+      custodes.security_dr.vault_snapshot_diff_info:
+        stores: "{{ [__vault_diff_store] }}"
+        old: "{{ vault_diff_old | default(omit) }}"
+        new: "{{ vault_diff_new | default(omit) }}"
+        depth: "{{ vault_diff_depth | default(omit) }}"
+        paths: "{{ [vault_secrets_paths | default('*')] | flatten }}"
+      register: __vault_diff
+
+    - name: Show the differences
+      ansible.builtin.debug:
+        msg: >-
+          {{ __vault_diff.differences | to_nice_json if vault_diff_json | default(false) | bool
+          else ['From ' ~ __vault_diff.snapshots | join(' to ') ~ ':'] + __vault_diff.table }}

@@ -1,0 +1,143 @@
+---
+# Restore single secrets, policies and roles from a snapshot to the live cluster, and change nothing else.
+#
+#   ansible-playbook custodes.security_dr.recover_vault_secrets -e @secrets.yml --ask-vault-pass -e vault_secrets_paths=secret/payments/db
+#
+# With --check, the playbook ends after the comparison. See docs/guides/vault-secrets-recovery.md.
+#
+# vault_secrets_paths  Objects to compare and restore: a list, or one path. A final slash selects a directory, and * matches any text.
+# vault_secrets_vault  Connection and login options for the live cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
+# vault_secrets_store  Snapshot store, such as {type: s3, bucket: ..., prefix: prod}. Defaults to vault_recovery_store.
+# vault_secrets_node  Options of the restored node, such as seal_options and restored_role_id. Without a login, the playbook asks for key shares.
+# vault_secrets_snapshot  latest, previous, a name or a time. Defaults to the newest snapshot before vault_secrets_since, or to latest.
+# vault_secrets_since  Leave out the changes before this time, such as 2026-11-24T14:00:00Z.
+# vault_secrets_only_missing  Set to true to restore only deleted objects.
+# vault_secrets_allow_other_cluster  Set to true to accept a snapshot of another cluster.
+# vault_secrets_max_requests_per_second  Limit for the live cluster. Default: 500.
+# vault_secrets_host  Host on which the restored node runs. Defaults to the controller.
+# vault_secrets_directory  Directory on that host for the comparison, the record and the encrypted copies. Default: ~/vault-secrets-recovery.
+# vault_secrets_confirm, vault_secrets_confirm_grants, vault_secrets_copy_password  Answers to the questions, for a run without a terminal.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_any_host_in: ["{{ vault_secrets_host | default('localhost') }}"]
+
+- name: Restore single objects from a snapshot
+  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
+  hosts: "{{ vault_secrets_host | default(hostvars['localhost'].vault_secrets_host) | default('localhost') }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  vars:
+    __vault_secrets_store: "{{ vault_secrets_store | default(vault_recovery_store) | default({}) }}"
+    __vault_secrets_node: "{{ vault_secrets_node | default({}) }}"
+    __vault_secrets_directory: >-
+      {{ vault_secrets_directory | default('~/vault-secrets-recovery') | custodes.security_dr.controller_path if inventory_hostname == 'localhost'
+      else vault_secrets_directory | default('~/vault-secrets-recovery') }}
+    __vault_secrets_options: >-
+      {{ {'key_shares': __vault_secrets_shares.user_input | default('') | split} | combine(vault_secrets_vault | default({}), __vault_secrets_node) }}
+    __vault_secrets_grants: >-
+      {{ vault_secrets_confirm_grants | default(__vault_secrets_answers.results | default([]) | selectattr('user_input', 'defined')
+      | selectattr('user_input', 'eq', 'yes') | map(attribute='item')) }}
+  module_defaults:
+    group/custodes.security_dr.vault: "{{ __vault_secrets_options }}"
+  tasks:
+    - name: Fail if the paths or the store are not set
+      ansible.builtin.fail:
+        msg: "Cannot compare: set vault_secrets_paths, such as secret/app/db, and vault_secrets_store. Nothing was changed."
+      when: vault_secrets_paths | default([]) | length == 0 or __vault_secrets_store | length == 0
+
+    - name: Fail if more than one host is selected
+      ansible.builtin.fail:
+        msg: "Cannot compare: vault_secrets_host must be one host. Nothing was changed."
+      when: ansible_play_hosts_all | length > 1
+
+    - name: Ask for the key shares
+      ansible.builtin.pause:
+        prompt: Unseal or recovery key shares that were valid when the snapshot was taken, separated by spaces (input is hidden)
+        echo: false
+      no_log: true
+      register: __vault_secrets_shares
+      when:
+        - __vault_secrets_node.key_shares is not defined
+        - __vault_secrets_node.restored_role_id is not defined or (__vault_secrets_node.seal_options is not defined and
+          __vault_secrets_node.seal_credentials is not defined)
+
+    - name: Show where to follow the progress
+      ansible.builtin.debug:
+        msg: "The next step restores the snapshot on an isolated node. To follow it: tail -F {{ __vault_secrets_directory }}/progress.txt"
+
+    - name: Compare the snapshot with the live cluster
+      custodes.security_dr.vault_secrets_compare:
+        stores: "{{ [__vault_secrets_store] }}"
+        snapshot: "{{ vault_secrets_snapshot | default(vault_secrets_since) | default('latest') }}"
+        paths: "{{ [vault_secrets_paths] | flatten }}"
+        since: "{{ vault_secrets_since | default(omit) }}"
+        only_missing: "{{ vault_secrets_only_missing | default(false) }}"
+        allow_other_cluster: "{{ vault_secrets_allow_other_cluster | default(false) }}"
+        max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
+        directory: "{{ __vault_secrets_directory }}"
+      register: __vault_secrets_comparison
+
+    - name: Write the comparison as a page
+      custodes.security_dr.safe_file:
+        path: "{{ __vault_secrets_directory }}/comparison.html"
+        content: "{{ __vault_secrets_comparison | custodes.security_dr.comparison_page | b64encode }}"
+        mode: "0600"
+      check_mode: false
+      changed_when: false
+      no_log: true
+
+    - name: Show the differences
+      ansible.builtin.debug:
+        msg: "{{ [heading] + snapshot.warnings + snapshot.rejected + __vault_secrets_comparison.table + [files] }}"
+      vars:
+        snapshot: "{{ __vault_secrets_comparison.snapshot }}"
+        heading: "The live cluster {{ __vault_secrets_comparison.cluster.name }}, compared with {{ snapshot.name }}:"
+        files: "All differences are in {{ __vault_secrets_directory }}/comparison.html and comparison.json."
+
+    - name: Restore the objects
+      when: not ansible_check_mode and __vault_secrets_comparison.restorable > 0
+      block:
+        - name: Ask for a confirmation
+          ansible.builtin.pause:
+            prompt: >-
+              This writes {{ __vault_secrets_comparison.restorable }} objects to the live cluster {{ __vault_secrets_comparison.cluster.name }}.
+              To continue, type the number and the name of the cluster, separated by a space
+          register: __vault_secrets_prompt
+          when: vault_secrets_confirm is not defined
+
+        - name: Ask about each object that may grant access
+          ansible.builtin.pause:
+            prompt: "{{ item }} may grant access that was withdrawn on purpose. To restore it, type yes"
+          loop: "{{ __vault_secrets_comparison.grants }}"
+          register: __vault_secrets_answers
+          when: vault_secrets_confirm_grants is not defined
+
+        - name: Ask for a password for the copies of replaced content
+          ansible.builtin.pause:
+            prompt: Choose a password for the encrypted copies of the content that will be replaced (input is hidden)
+            echo: false
+          no_log: true
+          register: __vault_secrets_password
+          when: vault_secrets_copy_password is not defined and __vault_secrets_comparison.replaces | length > 0
+
+        - name: Write the objects to the live cluster, and read them back
+          custodes.security_dr.vault_secrets_restore:
+            stores: "{{ [__vault_secrets_store] }}"
+            confirm: "{{ vault_secrets_confirm | default(__vault_secrets_prompt.user_input) | default('none', true) }}"
+            confirm_grants: "{{ __vault_secrets_grants }}"
+            copy_password: "{{ vault_secrets_copy_password | default(__vault_secrets_password.user_input) | default(omit, true) }}"
+            max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
+            directory: "{{ __vault_secrets_directory }}"
+          register: __vault_secrets_result
+
+        - name: Show the result and the remaining work
+          ansible.builtin.debug:
+            msg: "{{ __vault_secrets_result.summary }}"

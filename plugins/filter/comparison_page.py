@@ -1,0 +1,54 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Render a comparison of secrets as an HTML page."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.report import page
+
+DOCUMENTATION = r"""
+name: comparison_page
+short_description: Render the result of vault_secrets_compare as an HTML page
+version_added: 1.0.0
+description:
+  - The page loads no other file, and contains no secret value.
+author: the custodes.security_dr authors (@custodes)
+options:
+  _input:
+    description: Result of M(custodes.security_dr.vault_secrets_compare).
+    type: dict
+    required: true
+"""
+
+EXAMPLES = r"""
+- name: Write the page
+  ansible.builtin.copy:
+    content: "{{ comparison | custodes.security_dr.comparison_page }}"
+    dest: comparison.html
+    mode: "0600"
+"""
+
+RETURN = r"""
+_value:
+  description: The page.
+  type: str
+"""
+
+
+def comparison_page(result: Mapping[str, Any]) -> str:
+    """Return the page."""
+    template = page.Page(Path(page.__file__).parents[1] / "secrets" / "comparison.html.j2")
+    return template.render(f"Comparison of {result['cluster']['name']} with a snapshot", result=result)
+
+
+class FilterModule:
+    """Register the filter."""
+
+    def filters(self) -> dict[str, Callable[[Mapping[str, Any]], str]]:
+        """Return the filter by its name."""
+        return {"comparison_page": comparison_page}

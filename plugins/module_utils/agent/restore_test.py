@@ -1,0 +1,81 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``custodes restore-test``: prove the newest snapshot by restoring it."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, TextIO
+
+from ..errors import ConfigError, CustodesError
+from ..text import escape_line
+from .config import read_config
+
+if TYPE_CHECKING:
+    import argparse
+
+CONFIG = "/etc/custodes/restore-test.json"
+
+OK, FAILED = 0, 1
+
+
+class RestoreTest:
+    """Restore the newest snapshot on an isolated, ephemeral node, and read the canaries."""
+
+    name = "restore-test"
+
+    @staticmethod
+    def add_arguments(parser: argparse.ArgumentParser) -> None:
+        """Add this command's options."""
+        mode = parser.add_mutually_exclusive_group(required=True)
+        mode.add_argument("--run", action="store_true", help="test the newest snapshot, as the service does")
+        mode.add_argument("--last", action="store_true", help="print the report of the last run")
+        mode.add_argument("--clean", action="store_true", help="remove the data of a node whose run was killed")
+        mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
+        parser.add_argument("--accept-loss", action="store_true", help="accept a snapshot with far fewer secrets")
+        parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
+        parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
+
+    @staticmethod
+    def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
+        """Run this command. Return the exit code. Raises ConfigError."""
+        if sys.flags.no_site:
+            # The agent starts without site-packages to make detection faster. This command needs hvac.
+            import site  # noqa: PLC0415
+
+            site.main()
+        from ..restore_test import job  # noqa: PLC0415
+
+        config = read_config(options.config, environ)
+        try:
+            settings = job.Settings.from_config(config)
+            if options.check_config:
+                out.write(f"{options.config} is valid.\n")
+                return OK
+            if options.clean:
+                job.clean(settings)
+                return OK
+            report = (
+                job.run(settings, environ, accept_loss=options.accept_loss)
+                if options.run
+                else job.read_last_report(settings)
+            )
+        except CustodesError as error:
+            raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
+        out.write(json.dumps(report, sort_keys=True) + "\n" if options.json else format_report(report))
+        return FAILED if options.run and report["problem"] else OK
+
+
+def format_report(report: Mapping[str, Any]) -> str:
+    """Format a run's report for a terminal or the journal."""
+    if not report:
+        return "There is no recorded run yet. Start one: systemctl start custodes-restore-test.service\n"
+    lines = [
+        f"Restore test {report['result']}: {report['snapshot'] or '-'}, {report['started']}, {report['seconds']} s",
+        f"  {report['problem']}" if report["problem"] else f"  {sum(report['secrets'].values())} secrets",
+        *(f"  Warning: {warning}" for warning in report["warnings"]),
+    ]
+    return "\n".join(map(escape_line, lines)) + "\n"

@@ -1,0 +1,217 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Restore the newest snapshot on an isolated node, check its content, and store the result beside the snapshot."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any, Optional
+
+from ..errors import ConfigError, CustodesError
+from ..host import textfile
+from ..host.files import FileError, read_own_json, write_json
+from ..host.options import Kind, read
+from ..host.run_lock import BusyError
+from ..restored.errors import ContentError, RestoredNodeError
+from ..restored.node import Restored, download, restored_node
+from ..restored.options import NODE_SPEC, NodeOptions
+from ..restored.workspace import workspace
+from ..schema import sanitize
+from ..secrets import compare, objects
+from ..snapshot.catalog import isolate_store, iter_valid_copies, list_copies
+from ..snapshot.fetch import FetchResult
+from ..snapshot.manifest import known_dependencies
+from ..snapshot.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
+from ..snapshot.stores import open_store
+from ..snapshot.stores.base import Store, get_restore_test_name
+from ..vault.errors import VaultPermissionError
+from ..vault.secrets import check_secret
+
+MIN_COMPARED_SECRETS = 10
+"""In a mount with fewer secrets, a loss of half of them can be ordinary work."""
+_TYPES: dict[str, Kind] = {"list": list, "dict": dict, "float": float}
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The configuration of the restore test. `max_key_loss_percent` is the largest loss of secrets in one mount."""
+
+    stores: Sequence[Store]
+    node: NodeOptions
+    canaries: Sequence[str]
+    max_key_loss_percent: float
+    state_file: Path
+    metrics_file: Optional[str]
+
+    @classmethod
+    def from_config(cls, config: Mapping[str, Any]) -> Settings:
+        """Validate a configuration. Raises ConfigError and StoreError."""
+        spec: dict[str, tuple[Kind, Any]] = {
+            "stores": (list, []),
+            "node": (dict, {}),
+            "canaries": (list, []),
+            "max_key_loss_percent": (float, 50),
+            "state_directory": (str, "/var/lib/custodes/restore-test"),
+            "metrics_file": (str, None),
+        }
+        values = read(config, "", spec)
+        node_spec = {name: (_TYPES.get(option["type"], str), None) for name, option in NODE_SPEC.items()}
+        node = read(values["node"], "node", {**node_spec, "namespace": (str, None)})
+        if node["key_shares"]:
+            raise ConfigError(
+                "An unattended restore test accepts no key shares, because this host would then hold the keys to all "
+                "secrets. Use a cluster with auto-unseal, or test it in the quarterly drill."
+            )
+        for name in ("stores", "canaries"):
+            if not values[name]:
+                raise ConfigError(f"Configuration option '{name}' is empty. A restore test needs at least one entry.")
+        return cls(
+            [open_store(store) for store in values["stores"]],
+            NodeOptions.from_options(node),
+            list(map(str, values["canaries"])),
+            values["max_key_loss_percent"],
+            Path(values["state_directory"], "state.json"),
+            values["metrics_file"],
+        )
+
+
+def read_last_report(settings: Settings) -> dict[str, Any]:
+    """Return the report of the last run, or {}."""
+    with suppress(FileNotFoundError, FileError):
+        return read_own_json(settings.state_file)
+    return {}
+
+
+def clean(settings: Settings) -> None:
+    """Remove what a killed run has left, unless a node is running. Raises FileError."""
+    with suppress(BusyError), workspace(settings.node.directory, is_scheduled=True):
+        pass
+
+
+def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = False) -> dict[str, Any]:
+    """Test the newest snapshot, write the state and the metrics, and return the report.
+
+    Args:
+        accept_loss: do not compare the number of secrets with the last run that passed.
+
+    Raises:
+        BusyError: an operator uses the restored node. Nothing is recorded.
+        FileError: the state or the metrics cannot be written.
+    """
+    started = time.monotonic()
+    previous = sanitize(read_last_report(settings), {"last_passed": int, "secrets": {str: int}})
+    report: dict[str, Any] = {**previous, "snapshot": None, "result": PASSED, "problem": None, "warnings": []}
+    report["started"] = datetime.now(timezone.utc).isoformat(timespec="seconds")
+    snapshot = None
+    try:
+        with workspace(settings.node.directory, is_scheduled=True) as directory:
+            report["snapshot"] = _find_newest(settings.stores)
+            snapshot = download(settings.stores, report["snapshot"], directory)
+            with restored_node(settings.node, snapshot, environ) as node:
+                _check_content(node, settings.canaries, report["warnings"])
+                counts = _count_secrets(objects.Cluster(node.client), report["warnings"])
+        _check_losses({} if accept_loss else previous["secrets"], counts, settings.max_key_loss_percent)
+        report.update(last_passed=int(time.time()), secrets=counts)
+    except BusyError:
+        raise
+    except CustodesError as error:
+        report.update(result=DAMAGED if isinstance(error, ContentError) else FAILED, problem=str(error))
+    report["seconds"] = round(time.monotonic() - started)
+    if snapshot:
+        _publish(settings.stores, snapshot, report)
+    if settings.metrics_file:
+        textfile.write(settings.metrics_file, render_metrics(report))
+    write_json(settings.state_file, report)
+    return report
+
+
+def _find_newest(stores: Sequence[Store]) -> str:
+    """Return the name of the newest snapshot. A download of "latest" would fall back to an older one, and pass."""
+    for copy, _manifest in iter_valid_copies(list_copies(stores)[0], datetime.now(timezone.utc)):
+        return copy.entry.name
+    raise RestoredNodeError(f"There is no verified snapshot in {', '.join(store.label for store in stores)}.")
+
+
+def _check_content(node: Restored, canaries: Sequence[str], warnings: list[str]) -> None:
+    manifest, info = node.snapshot.manifest or {}, node.snapshot.info
+    problems = [str(one.problem) for path in canaries if not (one := check_secret(node.client, path)).readable]
+    if any("decryption failed" in problem for problem in problems):
+        raise ContentError(f"The snapshot was restored, but a canary cannot be decrypted: {' '.join(problems)}")
+    if info and manifest.get("key_counts") not in (None, info.key_counts):
+        problems.append("The numbers of storage keys differ from those in the manifest.")
+    expected = {mount["path"] for mount in known_dependencies(manifest)["mounts"] or ()}
+    if expected and not node.client.connection.namespace:
+        with suppress(VaultPermissionError):
+            found = (
+                key.removeprefix("sys/").removeprefix("mounts/") for key in objects.Cluster(node.client).read_mounts()
+            )
+            if missing := expected - {f"{path}/" for path in found}:
+                problems.append(f"The manifest lists mounts that the snapshot lacks: {', '.join(sorted(missing))}.")
+    else:
+        warnings.append("The mounts were not compared, because the manifest does not list them.")
+    if problems:
+        raise RestoredNodeError(f"The snapshot was restored, but it failed a check. {' '.join(problems)}")
+
+
+def _count_secrets(cluster: objects.Cluster, warnings: list[str]) -> dict[str, int]:
+    """Return the number of secrets in each KV mount that the login can list."""
+    try:
+        collections = objects.list_collections(cluster.read_mounts())
+    except VaultPermissionError:
+        warnings.append("Mounts and secrets were not compared, because the login cannot read sys/mounts and sys/auth.")
+        return {}
+    counts = {}
+    for collection in (one for one in collections if one.kind in (objects.KV1, objects.KV2)):
+        count = hidden = 0
+        for name in compare.walk([(cluster, collection)], compare.Selection(["*"]), collection.path):
+            count, hidden = count + isinstance(name, str), hidden + (not isinstance(name, str))
+        counts[collection.path] = count
+        if hidden:
+            warnings.append(f"The login cannot list {hidden} directories in {collection.path}.")
+    return counts
+
+
+def _check_losses(previous: Mapping[str, int], counts: Mapping[str, int], max_percent: float) -> None:
+    losses = [
+        f"{path} has {counts.get(path, 0)} instead of {before}"
+        for path, before in previous.items()
+        if before >= MIN_COMPARED_SECRETS and counts.get(path, 0) < before * (1 - max_percent / 100)
+    ]
+    if losses:
+        raise RestoredNodeError(
+            f"The snapshot was restored, but it has far fewer secrets than the last one that passed: "
+            f"{'; '.join(losses)}. If that is expected, run: custodes restore-test --run --accept-loss"
+        )
+
+
+def _publish(stores: Sequence[Store], snapshot: FetchResult, report: dict[str, Any]) -> None:
+    result = {name: report[name] for name in ("result", "seconds", "problem")}
+    result.update(tested_at=report["started"], sha256=snapshot.to_dict()["sha256"])
+    for store in stores:
+        try:
+            with isolate_store(store):
+                if any(entry.name == report["snapshot"] for entry in store.list_snapshots()):
+                    store.write_manifest(get_restore_test_name(report["snapshot"]), result)
+        except CustodesError as error:
+            report["warnings"].append(f"The result was not stored in {store.label}: {error}")
+
+
+def render_metrics(report: Mapping[str, Any]) -> str:
+    """Return the content of the metrics file."""
+    results = [({"result": name}, name == report["result"]) for name in RESULTS]
+    families: list[textfile.Family] = [
+        (
+            "last_restored_timestamp_seconds",
+            "Time of the last restore test that passed, or 0.",
+            [({}, report["last_passed"])],
+        ),
+        ("restore_duration_seconds", "Duration of the last restore test.", [({}, report["seconds"])]),
+        ("restore_result", "1 if the result label matches the last restore test, otherwise 0.", results),
+    ]
+    return textfile.render_gauges("vault_snapshot_", families)

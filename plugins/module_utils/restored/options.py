@@ -1,0 +1,86 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The options of a restored node, which the modules and the agent share."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, fields
+from pathlib import Path
+from typing import Any, Optional
+from urllib.parse import urlsplit
+
+from ..errors import ConfigError
+from .network import Address, parse_address
+from .workspace import get_default_directory
+
+SEAL_TYPES = ("awskms", "azurekeyvault", "gcpckms", "static", "transit")
+
+NODE_SPEC: dict[str, dict[str, Any]] = {
+    "key_shares": {"type": "list", "elements": "str", "default": [], "no_log": True},
+    "seal_options": {"type": "dict", "default": {}},
+    "seal_credentials": {"type": "dict", "default": {}, "no_log": True},
+    "restored_role_id": {"type": "str"},
+    "restored_secret_id": {"type": "str", "no_log": True},
+    "restored_mount_point": {"type": "str", "default": "approle"},
+    "allowed_hosts": {"type": "list", "elements": "str", "default": []},
+    "read_only_paths": {"type": "list", "elements": "path", "default": []},
+    "vault_binary": {"type": "str"},
+    "extra_config": {"type": "str", "default": ""},
+    "isolation_ensured_by": {"type": "str"},
+    "work_directory": {"type": "path"},
+    "restore_timeout": {"type": "float", "default": 600.0},
+}
+"""Documented in doc_fragments/restored_node.py."""
+
+
+@dataclass(frozen=True)
+class NodeOptions:
+    """The options of NODE_SPEC. `restore_timeout` is the limit for each step in seconds."""
+
+    key_shares: Sequence[str] = field(default=(), repr=False)
+    seal_options: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    seal_credentials: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    restored_role_id: str = ""
+    restored_secret_id: str = field(default="", repr=False)
+    restored_mount_point: str = "approle"
+    allowed_hosts: Sequence[str] = ()
+    read_only_paths: Sequence[str] = ()
+    vault_binary: str = ""
+    extra_config: str = field(default="", repr=False)
+    isolation_ensured_by: str = ""
+    work_directory: str = ""
+    restore_timeout: float = 600.0
+    namespace: str = ""
+
+    @classmethod
+    def from_options(cls, options: Mapping[str, Any]) -> NodeOptions:
+        """Take the known options that are set. Raises ConfigError."""
+        result = cls(**{one.name: options[one.name] for one in fields(cls) if options.get(one.name)})
+        if invalid := [text for text in result.allowed_hosts if not parse_address(str(text))]:
+            raise ConfigError(f"{invalid[0]!r:.100} in allowed_hosts is not NAME:PORT or IPV4:PORT. Fix that entry.")
+        if not (result.restored_role_id or result.key_shares):
+            raise ConfigError(
+                "Cannot log in to the restored node: neither restored_role_id nor key_shares is set. Nothing was "
+                "started. Set an AppRole that the snapshot contains, or the unseal or recovery key shares."
+            )
+        return result
+
+    @property
+    def directory(self) -> Path:
+        """The work directory."""
+        return Path(self.work_directory) if self.work_directory else get_default_directory()
+
+    def list_allowed(self, seal_type: str) -> set[Address]:
+        """Return the addresses that the node may reach: `allowed_hosts`, and the KMS that the seal options name."""
+        seal = self.seal_options
+        url = urlsplit(str(seal.get("endpoint") or seal.get("address") or ""))
+        default: Optional[str] = {
+            "awskms": f"kms.{seal.get('region', 'us-east-1')}.amazonaws.com:443",
+            "azurekeyvault": f"{seal.get('vault_name')}.vault.azure.net:443",
+            "gcpckms": "cloudkms.googleapis.com:443",
+        }.get(seal_type)
+        if url.hostname and seal_type != "shamir":
+            default = url.netloc if ":" in url.netloc else f"{url.netloc}:{80 if url.scheme == 'http' else 443}"
+        return set(filter(None, map(parse_address, (*self.allowed_hosts, default or ""))))

@@ -1,0 +1,273 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare a snapshot with the live cluster, and restore the objects that the operator has confirmed.
+
+The comparison is a file, because Ansible would mask and escape parts of the paths in a module's result.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any
+
+from ..errors import CustodesError
+from ..host.files import FileError, explain, new_file, read_own_json, write_json
+from ..host.paths import open_file, open_private_directory
+from ..restored.node import download, restored_node
+from ..restored.options import NODE_SPEC, NodeOptions
+from ..restored.workspace import workspace
+from ..snapshot.fetch import FetchResult
+from ..snapshot.manifest import taken_by
+from ..snapshot.stores import open_store
+from ..snapshot.stores.base import Store
+from ..snapshot.stores.options import STORES_SPEC
+from ..text import escape_line
+from ..vault.client import VaultClient
+from ..vault.health import read_health
+from . import compare, replaced
+from .compare import ITEM_ERRORS, Difference, Selection
+from .errors import SecretsError
+from .objects import KV2, Cluster, Collection
+from .write_back import FAILED, RESTORED, Outcome, write_back
+
+COMPARISON, PROGRESS, RECORD = "comparison.json", "progress.txt", "record.jsonl"
+JOB_SPEC: dict[str, dict[str, Any]] = {
+    **STORES_SPEC,
+    **NODE_SPEC,
+    "directory": {"type": "path", "required": True},
+    "max_requests_per_second": {"type": "float", "default": 500.0},
+}
+PUBLIC_FIELDS = ("path", "kind", "status", "detail", "action", "grants_access", "snapshot_version", "live_version")
+
+
+@dataclass(frozen=True)
+class Job:
+    """What both steps need.
+
+    Attributes:
+        log_in: returns a context manager with a client of the live cluster. A restore can outlast a token.
+        directory: the directory for the comparison, the record and the encrypted copies.
+        rate: maximum number of requests per second to the live cluster, or 0.
+    """
+
+    log_in: Callable[[], Any]
+    stores: Sequence[Store]
+    node: NodeOptions
+    directory: Path
+    rate: float
+    environ: Mapping[str, str]
+
+    @classmethod
+    def from_options(cls, options: Mapping[str, Any], log_in: Callable[[], Any], environ: Mapping[str, str]) -> Job:
+        """Return the job for the options of JOB_SPEC. Raises ConfigError and StoreError."""
+        stores, rate = list(map(open_store, options["stores"])), max(options["max_requests_per_second"], 0)
+        return cls(log_in, stores, NodeOptions.from_options(options), Path(options["directory"]), rate, environ)
+
+    @contextmanager
+    def open_sides(self, name: str, check: Callable[[FetchResult], None]) -> Iterator[tuple[Cluster, Cluster]]:
+        """Yield the restored snapshot and the live cluster. `check` can refuse the snapshot before it is restored."""
+        with workspace(self.node.directory) as work:
+            self.report(f"Downloading the snapshot {name}.")
+            snapshot = download(self.stores, name, work)
+            check(snapshot)
+            self.report(f"Restoring {snapshot.copy.entry.name} on an isolated node.")
+            with restored_node(self.node, snapshot, self.environ) as node, self.log_in() as client:
+                yield Cluster(node.client), Cluster(client.for_leader(), self.rate)
+
+    def report(self, text: str) -> None:
+        """Append a line to the progress file, because a module cannot print while it runs."""
+        self.append(PROGRESS, f"{_now()} {escape_line(text)}")
+
+    def append(self, name: str, line: str) -> None:
+        """Append a line to a file in the directory, and sync it. Raises FileError."""
+        try:
+            with open_private_directory(self.directory, create=True):
+                handle = open_file(self.directory / name, os.O_WRONLY | os.O_APPEND | os.O_CREAT, own=True)
+            with os.fdopen(handle, "a", encoding="utf-8") as file:
+                file.write(f"{line}\n")
+                file.flush()
+                os.fsync(handle)
+        except OSError as error:
+            raise FileError(
+                f"Cannot write {self.directory / name}: {explain(error)}. Use another directory."
+            ) from error
+
+    def identify(self) -> dict[str, Any]:
+        """Return the live cluster and the identity that this run has there."""
+        client: VaultClient
+        with self.log_in() as client:
+            health, token = read_health(client), client.request("GET", "auth/token/lookup-self").get("data") or {}
+        return {
+            "cluster": {
+                "name": health.cluster_name or "vault",
+                "id": health.cluster_id,
+                "namespace": self.node.namespace,
+            },
+            "operator": {**taken_by(), **{name: token.get(name) for name in ("display_name", "entity_id")}},
+        }
+
+
+def _now() -> str:
+    return datetime.now(timezone.utc).isoformat(timespec="seconds")
+
+
+def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_cluster: bool) -> dict[str, Any]:
+    """Compare, write the file COMPARISON, and return the module's result. Raises CustodesError."""
+    cluster, facts = job.identify()["cluster"], {}
+
+    def check(snapshot: FetchResult) -> None:
+        facts.update({key: snapshot.to_dict()[key] for key in ("name", "store", "taken_at", "sha256", "rejected")})
+        origin = (snapshot.manifest or {}).get("cluster_id")
+        if origin and cluster["id"] and origin != cluster["id"] and not allow_other_cluster:
+            raise SecretsError(
+                f"Cannot compare {facts['name']}: it is from the cluster {origin}, but the live cluster is "
+                f"{cluster['id']}. Nothing was changed. Check the address and the store, or set allow_other_cluster."
+            )
+        facts["warnings"] = snapshot.warnings
+
+    with job.open_sides(name, check) as (old, new):
+        results = compare.compare(old, new, selection)
+        counts, differences = compare.summarize(results, selection, lambda count: job.report(f"Compared {count}."))
+    if not any(counts.values()):
+        raise SecretsError(
+            f"No object in {facts['name']} or in the live cluster matches the paths. Nothing was changed. Write a path "
+            "as for 'vault kv get', such as secret/app/db, or end it with a slash for a directory."
+        )
+    header = {"compared_at": _now(), "cluster": cluster, "snapshot": facts, "counts": counts}
+    write_json(job.directory / COMPARISON, {**header, "differences": [one._asdict() for one in differences]})
+    restorable = [one for one in differences if one.action]
+    return {
+        **header,
+        "changed": False,
+        "differences": describe_differences(differences),
+        "table": compare.format_table(differences, counts),
+        "restorable": len(restorable),
+        "grants": [one.path for one in restorable if one.grants_access],
+        "replaces": [one.path for one in restorable if _replaces(one)],
+    }
+
+
+def describe_differences(differences: Sequence[Difference]) -> list[dict[str, Any]]:
+    """Return the differences for a module's result."""
+    return [{name: getattr(one, name) for name in PUBLIC_FIELDS} for one in differences]
+
+
+def _replaces(difference: Difference) -> bool:
+    return difference.kind != KV2 and difference.seen != "absent"
+
+
+def _load(path: Path) -> tuple[dict[str, Any], list[Difference]]:
+    try:
+        content = read_own_json(path)
+        rows = (row for row in content.pop("differences") if row["action"])
+        return content, [
+            Difference(**{**row, "source": Collection(*row["source"]), "target": Collection(*row["target"])})
+            for row in rows
+        ]
+    except (FileNotFoundError, LookupError, TypeError) as error:
+        raise SecretsError(f"{path} is missing or invalid. Nothing was changed. Run the comparison first.") from error
+
+
+def run_restore(job: Job, confirm: str, grants: Sequence[str], password: str, *, check_mode: bool) -> dict[str, Any]:
+    """Restore the objects of the last comparison, and return the module's result.
+
+    Args:
+        confirm: the number of restorable objects and the name of the cluster, separated by a space.
+        grants: the paths that the operator has confirmed although they may grant access. The others are skipped.
+        password: the password for the copies of replaced content.
+
+    Raises:
+        CustodesError: nothing was restored. If single objects fail, the result has ``failed`` instead.
+    """
+    comparison, differences = _load(job.directory / COMPARISON)
+    identity, cluster = job.identify(), comparison["cluster"]
+    if identity["cluster"] != cluster:
+        raise SecretsError(f"The comparison is for {cluster}, not for {identity['cluster']}. Nothing was changed.")
+    if " ".join(confirm.split()) != (expected := f"{len(differences)} {cluster['name']}"):
+        raise SecretsError(f"The confirmation is not '{expected}'. Nothing was changed. Run this again to confirm.")
+    chosen = [one for one in differences if not one.grants_access or one.path in grants]
+    if not password and (first := next(filter(_replaces, chosen), None)):
+        raise SecretsError(
+            f"Cannot replace {first.path} without a password for the encrypted copy of its live content. Nothing was "
+            "changed. Set copy_password."
+        )
+    skipped = [one.path for one in differences if one.grants_access and one.path not in grants]
+    if check_mode or not chosen:
+        return {"changed": bool(chosen), "objects": [], "skipped": skipped, "summary": [f"Skipped: {len(skipped)}."]}
+
+    def check(snapshot: FetchResult) -> None:
+        if snapshot.to_dict()["sha256"] != comparison["snapshot"]["sha256"]:
+            raise SecretsError(f"{snapshot.copy.entry.name} was replaced after the comparison. Nothing was changed.")
+
+    def record(event: str, **facts: Any) -> None:
+        job.append(RECORD, json.dumps({"time": _now(), "event": event, **facts}))
+
+    def keep_copy(path: str, content: Mapping[str, Any]) -> str:
+        file = job.directory / f"replaced-{time.time_ns()}.vault"
+        with new_file(file) as output:
+            output.write(replaced.encrypt(json.dumps({"path": path, "data": content}).encode(), password))
+        return str(file)
+
+    rows = []
+    with job.open_sides(comparison["snapshot"]["name"], check) as (old, new):
+        record("started", **identity, snapshot=comparison["snapshot"], objects=len(chosen), skipped=skipped)
+        for number, one in enumerate(chosen, 1):
+            facts = {"path": one.path, "action": one.action, "version_before": one.live_version}
+            record("writing", **facts, snapshot_version=one.snapshot_version)
+            try:
+                outcome, is_fatal = write_back(old, new, one, keep_copy), False
+            except CustodesError as error:
+                outcome = Outcome(FAILED, problem=str(error))
+                is_fatal = not isinstance(error, (SecretsError, *ITEM_ERRORS))
+            rows.append({**facts, **outcome._asdict()})
+            record("written", **rows[-1])
+            job.report(f"{number} of {len(chosen)}: {one.path}: {outcome.result}.")
+            if is_fatal:
+                break
+        record("finished")
+    return _summarize(rows, skipped, len(chosen) - len(rows), job.directory / RECORD)
+
+
+def _summarize(rows: list[dict[str, Any]], skipped: list[str], untried: int, record: Path) -> dict[str, Any]:
+    counts = Counter(row["result"] for row in rows) + Counter({"not confirmed": len(skipped), "not tried": untried})
+    problems = [f"{row['path']}: {row['problem']}" for row in rows if row["problem"]]
+    lines = [
+        f"Objects: {', '.join(f'{count} {result}' for result, count in counts.items())}. The record is {record}.",
+        *(f"To do for {row['path']}: {row['todo']}" for row in rows if row["todo"]),
+        *(
+            f"{row['path']} has no check-and-set. Its previous content is in {row['copy']}."
+            for row in rows
+            if row["copy"]
+        ),
+    ]
+    result = {"changed": bool(counts[RESTORED] or problems), "objects": rows, "skipped": skipped, "summary": lines}
+    if problems:
+        message = f"Cannot restore every object. {' '.join(problems[:10])} {lines[0]} Run this again to continue."
+        result.update(failed=True, msg=message, error_type=SecretsError.__name__)
+    return result
+
+
+def compare_snapshots(
+    stores: Sequence[Store], names: Sequence[str], node: NodeOptions, selection: Selection, environ: Mapping[str, str]
+) -> dict[str, Any]:
+    """Restore two snapshots one after the other, and compare their objects. Raises CustodesError."""
+    with workspace(node.directory) as work, restored_node(node, download(stores, names[0], work), environ) as first:
+        old = compare.Recording(Cluster(first.client), selection)
+    with workspace(node.directory) as work, restored_node(node, download(stores, names[1], work), environ) as second:
+        results = compare.compare(old, Cluster(second.client), selection)
+        counts, differences = compare.summarize((one._replace(grants_access=False) for one in results), selection)
+    return {
+        "snapshots": [one.snapshot.copy.entry.name for one in (first, second)],
+        "counts": counts,
+        "differences": [{name: getattr(one, name) for name in PUBLIC_FIELDS[:4]} for one in differences],
+        "table": compare.format_table(differences, counts),
+    }

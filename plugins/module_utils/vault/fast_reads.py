@@ -1,0 +1,71 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read very many paths with a quarter of the CPU time that `requests` needs.
+
+This is only a shortcut for successful responses. The caller repeats every other request with its VaultClient, which
+has the retries and the error messages.
+"""
+
+from __future__ import annotations
+
+import http.client
+import os
+import ssl
+from contextlib import suppress
+from typing import Any, Optional
+from urllib.parse import unquote, urlsplit
+
+from ..host.deadline import require_progress
+from ..host.untrusted import load_json, read_response
+from .client import VaultClient
+
+MAX_BYTES = 2**20
+
+
+class FastReader:
+    """One connection to the node of a client, for one thread. It stays unused if the route is not a plain one."""
+
+    def __init__(self, client: VaultClient) -> None:
+        options, url = client.connection, urlsplit(client.connection.url)
+        self._options, self._connection = options, None
+        self._headers = {"X-Vault-Request": "true", "X-Vault-Token": client.token or ""}
+        self._headers.update({"X-Vault-Namespace": options.namespace} if options.namespace else {})
+        is_special = options.resolve or options.kubernetes or options.tls_server_name or options.client_cert
+        if is_special or client.uses_proxy or url.path.strip("/"):
+            return
+        if url.scheme == "http":
+            self._connection = http.client.HTTPConnection(url.netloc, timeout=options.timeout)
+        elif options.verify:
+            trusted = options.verify if isinstance(options.verify, str) else None
+            with suppress(OSError):
+                is_directory = os.path.isdir(trusted or "")
+                context = ssl.create_default_context(
+                    cafile=None if is_directory else trusted, capath=trusted if is_directory else None
+                )
+                self._connection = http.client.HTTPSConnection(url.netloc, timeout=options.timeout, context=context)
+
+    def get(self, path: str) -> Optional[dict[str, Any]]:
+        """Return the JSON object at ``/v1/<path>``, or None. After a failed connection, always return None."""
+        connection = self._connection
+        if connection is None or {".", ".."} & set(unquote(path).split("/")):
+            return None
+        try:
+            if connection.sock is None and self._options.connect:
+                connection.sock = self._options.connect(self._options.timeout)
+            connection.request("GET", f"/v1/{path}", headers=self._headers)
+            response = connection.getresponse()
+            require_progress(response, self._options.timeout)
+            content = read_response(response, MAX_BYTES)
+            if not response.isclosed():
+                connection.close()
+            elif response.status == 200:
+                return dict(load_json(content, dict))
+        except (OSError, ValueError, TypeError, http.client.HTTPException):
+            connection.close()
+            self._connection = None
+        return None
+
+    def __del__(self) -> None:
+        if self._connection:
+            self._connection.close()

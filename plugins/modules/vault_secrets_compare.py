@@ -1,0 +1,172 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare the secrets, policies and roles of a snapshot with those of the live cluster."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: vault_secrets_compare
+short_description: Compare the secrets, policies and roles in a snapshot with the live cluster
+version_added: 1.0.0
+description:
+  - Restores a snapshot on an isolated, ephemeral node, and compares it with the live cluster. It changes neither.
+  - Compares KV secrets, ACL policies, mounts, PKI roles and issuer names, and the roles of the AppRole, Kubernetes, JWT
+    and userpass auth methods. It reads no value of KV version 2, and returns no value at all.
+  - Writes the result to C(comparison.json), for M(custodes.security_dr.vault_secrets_restore).
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.connection
+  - custodes.security_dr.auth
+  - custodes.security_dr.store
+  - custodes.security_dr.restored_node
+  - custodes.security_dr.attributes
+attributes:
+  check_mode:
+    support: full
+    details:
+      - Does the same as a normal run, and also writes its files.
+  diff_mode:
+    support: none
+  idempotent:
+    support: full
+options:
+  snapshot:
+    description:
+      - V(latest), V(previous), a snapshot name, or a time that selects the newest snapshot before it.
+    type: str
+    default: latest
+  paths:
+    description:
+      - Objects to compare, such as V(secret/app/db), V(secret/app/), V(sys/policies/acl/app) or V(auth/approle/role/*).
+        C(*) matches any text, also slashes.
+    type: list
+    elements: str
+    required: true
+  since:
+    description:
+      - Time with a time zone. The module leaves out older changes. Vault records such times only for KV version 2.
+    type: str
+  only_missing:
+    description:
+      - Whether to leave out all differences except deleted objects.
+    type: bool
+    default: false
+  allow_other_cluster:
+    description:
+      - Whether to accept a snapshot whose cluster ID is not that of the live cluster.
+    type: bool
+    default: false
+  directory:
+    description:
+      - Directory for C(comparison.json) and C(progress.txt). The module creates it with mode 0700.
+    type: path
+    required: true
+  max_requests_per_second:
+    description:
+      - Limit for the requests to the live cluster. V(0) means no limit. The module also waits for Vault's rate limits.
+    type: float
+    default: 500.0
+"""
+
+EXAMPLES = r"""
+- name: Find the deleted secrets of one team
+  custodes.security_dr.vault_secrets_compare:
+    url: https://vault.example.com:8200
+    stores: [{type: s3, bucket: example-vault-snapshots, prefix: prod}]
+    seal_options: {region: eu-central-1, kms_key_id: alias/vault}
+    restored_role_id: custodes-restored
+    restored_secret_id: "{{ vaulted_restored_secret_id }}"
+    paths: [secret/payments/]
+    only_missing: true
+    directory: /root/incident-42
+"""
+
+RETURN = r"""
+differences:
+  description:
+    - The first 10,000 objects that differ. C(status) is C(missing), C(changed), C(older), C(newer) or C(unreadable).
+    - C(action) is C(write), C(undelete), or empty if the object is not restorable.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{path: secret/db, kind: kv2, status: missing, action: write, grants_access: false, snapshot_version: 3}]
+counts:
+  description: Number of objects by status, and the numbers of C(filtered) and C(omitted) differences.
+  returned: success
+  type: dict
+  sample: {missing: 1, same: 41}
+table:
+  description: The first 100 differences and the totals, as lines for a terminal.
+  returned: success
+  type: list
+  elements: str
+  sample: ["missing    secret/db  deleted with all its versions", "Compared: 1 missing, 41 same."]
+restorable:
+  description: Number of differences that have an action.
+  returned: success
+  type: int
+  sample: 1
+grants:
+  description: Paths of the restorable objects that may grant access again.
+  returned: success
+  type: list
+  elements: str
+  sample: [sys/policies/acl/app]
+replaces:
+  description: Paths of the restorable objects whose live content would be lost without an encrypted copy.
+  returned: success
+  type: list
+  elements: str
+  sample: [kv1/app]
+cluster:
+  description: Name, ID and namespace of the live cluster.
+  returned: success
+  type: dict
+  sample: {name: prod, id: 5f1c1a2e-64a4-4d0b-8f0b-0d7a5a3c9e11, namespace: ""}
+snapshot:
+  description: Name, store, time and checksum of the snapshot, with warnings and the newer copies that were rejected.
+  returned: success
+  type: dict
+  sample: {name: prod-20261124T020000Z.snap, taken_at: "2026-11-24T02:00:00+00:00", rejected: [], warnings: []}
+compared_at:
+  description: Time of the comparison.
+  returned: success
+  type: str
+  sample: "2026-11-24T14:10:00+00:00"
+"""
+
+import os
+from collections.abc import Mapping
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.compare import Selection
+from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.job import JOB_SPEC, Job, run_comparison
+
+
+def _compare(module: SecurityDrModule) -> Mapping[str, Any]:
+    options = module.params
+    selection = Selection(options["paths"], options["since"], only_missing=options["only_missing"])
+    job = Job.from_options(options, module.session, os.environ)
+    return run_comparison(job, options["snapshot"], selection, allow_other_cluster=options["allow_other_cluster"])
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule(
+        {
+            **JOB_SPEC,
+            "snapshot": {"type": "str", "default": "latest"},
+            "paths": {"type": "list", "elements": "str", "required": True},
+            "since": {"type": "str"},
+            "only_missing": {"type": "bool", "default": False},
+            "allow_other_cluster": {"type": "bool", "default": False},
+        }
+    )
+    module.run(lambda: _compare(module))
+
+
+if __name__ == "__main__":
+    main()

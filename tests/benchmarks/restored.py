@@ -1,0 +1,149 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Measure the restore test, the comparison of secrets, the return of one secret, and the diff of two snapshots.
+
+python -m benchmarks.restored [SECRETS [MIB]]
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from http.client import HTTPSConnection
+from pathlib import Path
+from ssl import create_default_context
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.compare import THREADS
+from benchmarks._measure import BenchmarkError, Row, Run, main, note, ratio, run
+from lab import Lab
+from lab.pki import write_private
+from lab.playbook import Playbook, make_origin, take_snapshot
+from lab.processes import free_port
+from lab.restored import create_login, node_options
+from lab.seed import fill
+from lab.vault import VaultCluster
+
+MODULES = "ansible_collections.custodes.security_dr.plugins.modules"
+RUNS = 3
+SCRIPT = """
+cp "$SNAPSHOT" copy.snap; mkdir data; "$SERVER" server -config=config.json &> log & trap 'kill -9 $!; rm -r data' EXIT
+until "$SERVER" operator init -format=json > init.json 2> /dev/null; do sleep 0.1; done
+export VAULT_TOKEN=$(sed -n 's/.*"root_token": "\\(.*\\)".*/\\1/p' init.json)
+until curl -sf "$VAULT_ADDR/v1/sys/health" > /dev/null; do sleep 0.1; done
+"$SERVER" operator raft snapshot restore -force copy.snap
+until curl -sf -H @token "$VAULT_ADDR/v1/secret/data/dr/canary" > /dev/null; do sleep 0.1; done
+"""
+"""What an operator would write: fetch, start, restore, unseal, read. It neither verifies nor isolates."""
+
+
+def send(cluster: VaultCluster, method: str, paths: list[str], threads: int = THREADS) -> None:
+    """Send the requests with a bare HTTP client."""
+    body = json.dumps({"data": {"value": "x" * 40}}) if method == "POST" else None
+    address, context = cluster.addresses[0].removeprefix("https://"), create_default_context(cafile=cluster.ca_file)
+
+    def work(part: list[str]) -> None:
+        with closing(HTTPSConnection(address, context=context)) as connection:
+            for path in part:
+                connection.request(method, f"/v1/{path}", body, {"X-Vault-Token": cluster.root_token})
+                if (response := connection.getresponse()).read() and response.status != 200:
+                    raise BenchmarkError(f"{method} {path} returned {response.status}")
+
+    with ThreadPoolExecutor(threads) as pool:
+        list(pool.map(work, [paths[number::threads] for number in range(threads)]))
+
+
+def run_module(directory: Path, name: str, options: dict[str, Any]) -> Run:
+    """Run a module without Ansible."""
+    file = directory / f"{time.time_ns()}.json"
+    write_private(file, json.dumps({"ANSIBLE_MODULE_ARGS": options}).encode())
+    return run([sys.executable, "-m", f"{MODULES}.{name}", str(file)], name=name, timeout=3600)
+
+
+def measure_secrets(lab: Lab, count: int) -> Iterator[Row]:
+    """Restore one secret of a small cluster. Then compare `count` secrets."""
+    cluster, directory = make_origin(lab, "many", nodes=1, database=False).cluster, lab.directory / "many"
+    node = {**node_options(lab, cluster, directory / "work"), **create_login(cluster)}
+    live = {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": cluster.root_token}
+    store = {"type": "filesystem", "path": str(take_snapshot(cluster, directory / "store").parent)}
+    cluster.client().delete("secret/metadata/app/api")
+    variables = {"vault": live, "store": store, "node": node, "paths": "secret/app/api", "confirm": "1 many"}
+    variables = {f"vault_secrets_{name}": value for name, value in variables.items()}
+    started = time.monotonic()
+    if (result := Playbook(variables, directory / "run", None, "playbooks/recover_vault_secrets.yml").run()).rc:
+        raise BenchmarkError(result.output)
+    yield Row("one secret back, from the command", time.monotonic() - started, "s", 60)
+
+    note(f"writing {count} secrets")
+    names = [f"many/{number % 100}/{number}" for number in range(count)]
+    send(cluster, "POST", [f"secret/data/{name}" for name in names], 32)
+    take_snapshot(cluster, directory / "store")
+    options = {**live, **node, "stores": [store], "directory": str(directory / "out"), "max_requests_per_second": 0}
+    ours = run_module(directory, "vault_secrets_compare", {**options, "paths": ["secret/"]})
+    restore = run_module(directory, "vault_secrets_compare", {**options, "paths": ["secret/dr/canary"]})
+    started = time.monotonic()
+    # The live cluster stands in for the restored node, which has the same data.
+    send(cluster, "GET", [f"secret/metadata/{name}" for name in names] * 2)
+    bare = time.monotonic() - started
+    note(f"{ours.seconds:.1f} s, of which {restore.seconds:.1f} s for the restore; bare client: {bare:.1f} s")
+    yield Row(f"comparison of {count} secrets vs a bare HTTP client", (ours.seconds - restore.seconds) / bare, "x", 1.5)
+    yield Row("the same, peak memory without the server", ours.peak_mib, "MiB", 150)
+    cluster.destroy()
+
+
+def measure_restore(lab: Lab, mib: int) -> Iterator[Row]:
+    """Compare the restore test with a script, and measure the diff."""
+    origin, directory = make_origin(lab, "large", nodes=1, database=False), lab.directory / "large"
+    cluster, port = origin.cluster, free_port()
+    node = {**node_options(lab, cluster, directory / "work"), **create_login(cluster, "custodes-restore-test")}
+    fill(cluster, mib)
+    take_snapshot(cluster, directory / "store")
+    cluster.client().write("kv1/later", value="x")
+    snapshot = take_snapshot(cluster, directory / "store")
+    cluster.stop()
+    stores = [{"type": "filesystem", "path": str(snapshot.parent)}]
+    config = {"stores": stores, "node": node, "canaries": [origin.seed.canary], "state_directory": str(directory)}
+    server = {
+        "api_addr": f"http://127.0.0.1:{port}",
+        "cluster_addr": f"https://127.0.0.1:{(cluster_port := free_port())}",
+        "disable_mlock": True,
+        "storage": {"raft": {"path": "data", "performance_multiplier": "1"}},
+        "listener": {"tcp": {"address": f"127.0.0.1:{port}", "cluster_address": f"127.0.0.1:{cluster_port}"}},
+        "seal": cluster.seal,
+    }
+    server["listener"]["tcp"].update(tls_disable=True, http_read_timeout="10m")  # type: ignore[index]
+    files = {
+        "agent.json": json.dumps(config),
+        "config.json": json.dumps(server),
+        "token": f"X-Vault-Token: {origin.root_token}",
+    }
+    for name, text in files.items():
+        write_private(directory / name, text.encode())
+    write_private(directory / "custodes", zipapp.build(sys.executable))
+    agent = [sys.executable, str(directory / "custodes"), "restore-test", "--run", f"--config={directory}/agent.json"]
+    environment = {"SNAPSHOT": str(snapshot), "SERVER": str(cluster.server.path), "VAULT_ADDR": str(server["api_addr"])}
+    environment |= {**lab.moto.environment, "VAULT_CLIENT_TIMEOUT": "600"}
+    pairs = [(run(agent), run(["bash", "-ec", f"cd {directory}{SCRIPT}"], environment)) for _number in range(RUNS)]
+    yield ratio(f"restore test of {mib} MiB vs a shell script", pairs, 1.3)
+    result = run_module(
+        directory, "vault_snapshot_diff_info", {"stores": stores, "work_directory": str(directory / "w")}
+    )
+    yield Row(f"diff of two snapshots of {mib} MiB, with their download and verification", result.seconds, "s")
+    yield Row("the same, peak memory", result.peak_mib, "MiB")
+
+
+def measure() -> Iterator[Row]:
+    count, mib = (*map(int, sys.argv[1:]), *(100_000, 512)[len(sys.argv) - 1 :])
+    with Lab() as lab:
+        yield from measure_secrets(lab, count)
+        yield from measure_restore(lab, mib)
+
+
+if __name__ == "__main__":
+    sys.exit(main(measure))
