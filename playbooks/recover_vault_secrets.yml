@@ -13,7 +13,7 @@
 # vault_secrets_since  Leave out the changes before this time, such as 2026-11-24T14:00:00Z.
 # vault_secrets_only_missing  Set to true to restore only deleted objects.
 # vault_secrets_allow_other_cluster  Set to true to accept a snapshot of another cluster.
-# vault_secrets_max_requests_per_second  Limit for the live cluster. Default: 500.
+# vault_secrets_max_requests_per_second  Limit for the live cluster, and for the restored node. Default: 500.
 # vault_secrets_host  Host on which the restored node runs. Defaults to the controller.
 # vault_secrets_directory  Directory on that host for the comparison, the record and the encrypted copies. Default: ~/vault-secrets-recovery.
 # vault_secrets_confirm, vault_secrets_confirm_grants, vault_secrets_copy_password  Answers to the questions, for a run without a terminal.
@@ -42,6 +42,7 @@
       else vault_secrets_directory | default('~/vault-secrets-recovery') }}
     __vault_secrets_options: >-
       {{ {'key_shares': __vault_secrets_shares.user_input | default('') | split} | combine(vault_secrets_vault | default({}), __vault_secrets_node) }}
+    __vault_secrets_confirmation: "{{ vault_secrets_confirm | default(__vault_secrets_prompt.user_input) | default('') | string }}"
     __vault_secrets_grants: >-
       {{ vault_secrets_confirm_grants | default(__vault_secrets_answers.results | default([]) | selectattr('user_input', 'defined')
       | selectattr('user_input', 'eq', 'yes') | map(attribute='item')) }}
@@ -60,7 +61,7 @@
 
     - name: Ask for the key shares
       ansible.builtin.pause:
-        prompt: Unseal or recovery key shares that were valid when the snapshot was taken, separated by spaces (input is hidden)
+        prompt: Unseal or recovery key shares that were valid when the snapshot was taken, separated by spaces
         echo: false
       no_log: true
       register: __vault_secrets_shares
@@ -102,16 +103,30 @@
         heading: "The live cluster {{ __vault_secrets_comparison.cluster.name }}, compared with {{ snapshot.name }}:"
         files: "All differences are in {{ __vault_secrets_directory }}/comparison.html and comparison.json."
 
+    - name: Fail if objects differ, but none can be restored
+      ansible.builtin.fail:
+        msg: "Cannot restore any of these objects. Nothing was changed. The table above has the reasons."
+      when:
+        - not ansible_check_mode and __vault_secrets_comparison.restorable == 0
+        - __vault_secrets_comparison.differences | rejectattr('status', 'eq', 'newer') | list | length > 0
+
     - name: Restore the objects
       when: not ansible_check_mode and __vault_secrets_comparison.restorable > 0
       block:
         - name: Ask for a confirmation
           ansible.builtin.pause:
             prompt: >-
-              This writes {{ __vault_secrets_comparison.restorable }} objects to the live cluster {{ __vault_secrets_comparison.cluster.name }}.
+              Objects to write to the live cluster {{ __vault_secrets_comparison.cluster.name }}: {{ __vault_secrets_comparison.restorable }}.
               To continue, type the number and the name of the cluster, separated by a space
           register: __vault_secrets_prompt
           when: vault_secrets_confirm is not defined
+
+        - name: Fail if the confirmation is wrong
+          ansible.builtin.fail:
+            msg: "The confirmation is not '{{ expected }}'. Nothing was changed. Without a terminal, set vault_secrets_confirm to that text."
+          vars:
+            expected: "{{ __vault_secrets_comparison.restorable }} {{ __vault_secrets_comparison.cluster.name }}"
+          when: __vault_secrets_confirmation | split != expected | split
 
         - name: Ask about each object that may grant access
           ansible.builtin.pause:
@@ -122,7 +137,7 @@
 
         - name: Ask for a password for the copies of replaced content
           ansible.builtin.pause:
-            prompt: Choose a password for the encrypted copies of the content that will be replaced (input is hidden)
+            prompt: Choose a password for the encrypted copies of the content that will be replaced
             echo: false
           no_log: true
           register: __vault_secrets_password
@@ -131,7 +146,8 @@
         - name: Write the objects to the live cluster, and read them back
           custodes.security_dr.vault_secrets_restore:
             stores: "{{ [__vault_secrets_store] }}"
-            confirm: "{{ vault_secrets_confirm | default(__vault_secrets_prompt.user_input) | default('none', true) }}"
+            comparison_id: "{{ __vault_secrets_comparison.comparison_id }}"
+            confirm: "{{ __vault_secrets_confirmation }}"
             confirm_grants: "{{ __vault_secrets_grants }}"
             copy_password: "{{ vault_secrets_copy_password | default(__vault_secrets_password.user_input) | default(omit, true) }}"
             max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"

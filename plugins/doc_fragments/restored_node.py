@@ -63,6 +63,7 @@ options:
   vault_binary:
     description:
       - Path or name of the server binary. Defaults to C(bao) for a snapshot of OpenBao, and otherwise to C(vault).
+      - It must be the program itself, because a wrapper script cannot reach other files of this host.
     type: str
   extra_config:
     description:

@@ -12,8 +12,8 @@ short_description: Compare the secrets, policies and roles in a snapshot with th
 version_added: 1.0.0
 description:
   - Restores a snapshot on an isolated, ephemeral node, and compares it with the live cluster. It changes neither.
-  - Compares KV secrets, ACL policies, mounts, PKI roles and issuer names, and the roles of the AppRole, Kubernetes, JWT
-    and userpass auth methods. It reads no value of KV version 2, and returns no value at all.
+  - Compares KV secrets, ACL policies, mounts, PKI roles and issuer names, and the roles of the AppRole, Kubernetes,
+    JWT, token and userpass auth methods. It reads no value of KV version 2, and returns no value at all.
   - Writes the result to C(comparison.json), for M(custodes.security_dr.vault_secrets_restore).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -65,7 +65,7 @@ options:
     required: true
   max_requests_per_second:
     description:
-      - Limit for the requests to the live cluster. V(0) means no limit. The module also waits for Vault's rate limits.
+      - Limit for the requests to each side. V(0) means no limit. The module also waits for Vault's rate limits.
     type: float
     default: 500.0
 """
@@ -130,6 +130,11 @@ snapshot:
   returned: success
   type: dict
   sample: {name: prod-20261124T020000Z.snap, taken_at: "2026-11-24T02:00:00+00:00", rejected: [], warnings: []}
+comparison_id:
+  description: Random ID of this comparison.
+  returned: success
+  type: str
+  sample: 9f86d081884c7d65
 compared_at:
   description: Time of the comparison.
   returned: success

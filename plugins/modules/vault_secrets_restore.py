@@ -15,7 +15,8 @@ description:
     It refuses an object that has changed since the comparison.
   - Writes KV version 2 with check-and-set, and undeletes a deleted version. It refuses a write that would remove an old
     version because of C(max_versions).
-  - Other objects have no check-and-set. The module reads them immediately before it writes, and keeps an encrypted copy
+  - Other objects have no check-and-set, except for the policies of OpenBao.
+    The module reads them immediately before it writes, and keeps an encrypted copy
     of the content that it replaces.
   - Appends each step to C(record.jsonl). Neither the record nor the result contains a value.
 author: the custodes.security_dr authors (@custodes)
@@ -37,6 +38,11 @@ attributes:
     details:
       - The module leaves an object alone if it already equals the snapshot, so a killed run can be repeated.
 options:
+  comparison_id:
+    description:
+      - ID that the comparison has returned. The module fails if another comparison has replaced that one.
+    type: str
+    required: true
   confirm:
     description:
       - Number of restorable objects and name of the cluster, such as V(3 prod).
@@ -60,7 +66,7 @@ options:
     required: true
   max_requests_per_second:
     description:
-      - Limit for the requests to the live cluster. V(0) means no limit. The module also waits for Vault's rate limits.
+      - Limit for the requests to each side. V(0) means no limit. The module also waits for Vault's rate limits.
     type: float
     default: 500.0
 """
@@ -74,6 +80,7 @@ EXAMPLES = r"""
     restored_role_id: custodes-restored
     restored_secret_id: "{{ vaulted_restored_secret_id }}"
     directory: /root/incident-42
+    comparison_id: "{{ comparison.comparison_id }}"
     confirm: 1 prod
 """
 
@@ -84,7 +91,7 @@ objects:
   type: list
   elements: dict
   sample: [{path: secret/db, action: write, result: restored, version_before: 4, version_after: 5, todo: "", copy: ""}]
-skipped:
+unconfirmed:
   description: Paths of the objects that may grant access and were not confirmed.
   returned: success, and if single objects failed
   type: list
@@ -110,7 +117,14 @@ def _restore(module: SecurityDrModule) -> Mapping[str, Any]:
     options = module.params
     job = Job.from_options(options, module.session, os.environ)
     password = options["copy_password"] or ""
-    return run_restore(job, options["confirm"], options["confirm_grants"], password, check_mode=module.check_mode)
+    return run_restore(
+        job,
+        options["comparison_id"],
+        options["confirm"],
+        options["confirm_grants"],
+        password,
+        check_mode=module.check_mode,
+    )
 
 
 def main() -> None:
@@ -118,6 +132,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             **JOB_SPEC,
+            "comparison_id": {"type": "str", "required": True},
             "confirm": {"type": "str", "required": True},
             "confirm_grants": {"type": "list", "elements": "str", "default": []},
             "copy_password": {"type": "str", "no_log": True},

@@ -182,7 +182,8 @@ from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import prepare_dest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import LATEST, fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.selection import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
 

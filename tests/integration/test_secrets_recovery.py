@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import re
 import secrets
 import threading
 from collections.abc import Iterator
@@ -29,7 +30,7 @@ from lab.restored import create_login, node_options, read_policy
 
 VALUES = {name: secrets.token_hex(12) for name in ("old", "new", "password")}
 ODD = "a b?#%41/{{ 6 * 7 }} \N{SNOWMAN}"
-KV2 = ("deleted", "purged", "destroyed", "overwritten", "full", "withdrawn", ODD)
+KV2 = ("deleted", "purged", "destroyed", "overwritten", "full;x", "withdrawn", "leaked", "poisoned", ODD)
 POLICY = 'path "secret/data/app/*" { capabilities = ["read"] }'
 APP, JWT, USER = "auth/approle/role/app", "auth/jwt/role/ci", "auth/userpass/users/alice"
 ROLES: dict[str, dict[str, Any]] = {
@@ -38,7 +39,9 @@ ROLES: dict[str, dict[str, Any]] = {
     JWT: {"role_type": "jwt", "user_claim": "sub", "bound_audiences": ["ci"]},
     "auth/kubernetes/role/pod": {"bound_service_account_names": ["a"], "bound_service_account_namespaces": ["b"]},
     USER: {"password": VALUES["password"], "token_policies": ["app"]},
+    "auth/token/roles/batch": {"allowed_policies": ["app"]},
     "pki/roles/web": {"allowed_domains": ["example.com"]},
+    "pki/roles/bare": {"key_usage": []},
 }
 
 
@@ -76,30 +79,34 @@ def fill(live: objects.Cluster, has_auth: set[str]) -> None:
     live.write("sys/mounts/pki", {"type": "pki"})
     for name in KV2:
         live.write(f"secret/data/pay/{name}", {"data": {"value": VALUES["old"], "number": 7}})
-    live.write("secret/metadata/pay/full", {"max_versions": 2})
+    live.write("secret/metadata/pay/full;x", {"max_versions": 2})
     live.write("secret/metadata/pay/purged", {"custom_metadata": {"team": "pay"}, "cas_required": True})
     for name in ("deleted", "overwritten"):
         live.write(f"kv1/pay/{name}", {"value": VALUES["old"]})
-        live.write(f"sys/policies/acl/{name}", {"policy": POLICY})
+        live.write(
+            f"sys/policies/acl/{name}", {"policy": POLICY, "ttl": "2h", "cas_required": name == "deleted", "cas": -1}
+        )
     for path, role in ROLES.items():
-        if path.split("/")[1] in {*has_auth, "approle", "roles"}:
+        if path.split("/")[1] in {*has_auth, "approle", "token", "roles"}:
             live.write(path, role)
 
 
 def damage(client: hvac.Client, live: objects.Cluster) -> None:
     for name in ("purged", ODD):
         client.adapter.delete(f"/v1/secret/metadata/pay/{quote(name)}")
-    for path in ("secret/data/pay/deleted", "kv1/pay/deleted", "sys/policies/acl/deleted", APP, USER):
+    for path in ("secret/data/pay/deleted", "kv1/pay/deleted", "sys/policies/acl/deleted", APP, USER, "pki/roles/bare"):
         if live.read(path):
             client.delete(path)
-    for name in ("destroyed", "withdrawn"):
+    for name in ("destroyed", "withdrawn", "leaked"):
         live.write(f"secret/destroy/pay/{name}", {"versions": [1]})
-    for name in ("pay/overwritten", "pay/full", "pay/created", "app/api"):
+    for name in ("pay/overwritten", "pay/full;x", "pay/created", "pay/leaked", "pay/poisoned", "app/api"):
         live.write(f"secret/data/{name}", {"data": {"value": VALUES["new"]}})
+    client.delete("secret/data/pay/poisoned")
     live.write("kv1/pay/overwritten", {"value": VALUES["new"], "added": "x"})
     live.write("sys/policies/acl/overwritten", {"policy": POLICY.replace("read", "deny")})
     live.write("sys/policies/acl/backdoor", {"policy": POLICY})
     live.write("auth/approle/role/edited", {"token_policies": ["backdoor"], "token_bound_cidrs": ["10.0.0.0/8"]})
+    live.write("auth/token/roles/batch", {"allowed_policies": ["backdoor"]})
     live.write("pki/roles/web", {"allow_any_name": True})
     for path, change in ((JWT, {"bound_claims": {"a": "b"}}), ("auth/kubernetes/role/pod", {"audience": "x"})):
         if live.read(path):
@@ -161,9 +168,9 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
 @pytest.mark.both_products
 def test_the_chosen_objects_come_back_and_nothing_else_changes(incident: Incident) -> None:
     original, damaged, restored = incident.states
-    rewritten = {f"secret/pay/{name}" for name in ("purged", "destroyed", "overwritten", ODD)}
+    rewritten = {f"secret/pay/{name}" for name in ("purged", "destroyed", "overwritten", "poisoned", ODD)}
     assert {path: restored[path]["data"] for path in rewritten} == {path: original[path]["data"] for path in rewritten}
-    untouched = {f"secret/{name}" for name in ("pay/full", "pay/withdrawn", "pay/created", "app/api")}
+    untouched = {f"secret/{name}" for name in ("pay/full;x", "pay/withdrawn", "pay/leaked", "pay/created", "app/api")}
     expected = {**original, **{path: damaged[path] for path in (*untouched, "sys/policies/acl/backdoor")}}
     assert restored.keys() == expected.keys()
     assert {path: restored[path] for path in expected.keys() - rewritten} == {
@@ -177,9 +184,10 @@ def test_the_chosen_objects_come_back_and_nothing_else_changes(incident: Inciden
 def test_the_refusal_and_the_remaining_work_are_reported(incident: Incident) -> None:
     output = incident.run.flat_output
     assert incident.run.rc == 2
-    assert "secret/pay/full: A new version would remove version 1, because max_versions is 2" in output
+    assert "secret/pay/full;x: A new version would remove version 1, because max_versions is 2" in output
+    assert re.search(r"-max-versions=3 '+secret/pay/full;x'", output)
     assert "1 failed" in output
-    assert "1 not confirmed" in output
+    assert "2 not confirmed" in output
     assert f"vault write -f {APP}/secret-id" in output
 
 
@@ -210,12 +218,15 @@ def test_a_repeated_restore_writes_nothing(incident: Incident, ansible: Ansible)
         "token": cluster.root_token,
         "stores": [{"type": "filesystem", "path": str(incident.directory / "store")}],
         "directory": str(incident.directory / "out"),
+        "comparison_id": variables["comparison_id"],
         "confirm_grants": [APP, "sys/policies/acl/overwritten"],
         "copy_password": VALUES["password"],
     }
     assert "is not '" in ansible.one("vault_secrets_restore", **options, confirm=f"{count + 1} single")["msg"]
+    stale = ansible.one("vault_secrets_restore", **{**options, "comparison_id": "0"}, confirm=f"{count} single")
+    assert "Another run has replaced the comparison" in stale["msg"]
     result = ansible.one("vault_secrets_restore", **options, confirm=f"{count} single")
-    assert [one["path"] for one in result["objects"] if one["result"] != "already restored"] == ["secret/pay/full"]
+    assert [one["path"] for one in result["objects"] if one["result"] != "already restored"] == ["secret/pay/full;x"]
     assert dump(incident.origin) == incident.states[-1]
 
 
@@ -238,9 +249,15 @@ def test_the_storage_diff_names_the_changes_without_a_key(incident: Incident, an
         ("policy", "overwritten", "rewritten"),
         ("secret", "pay/deleted", "rewritten"),
         ("secret", "pay/overwritten", "rewritten"),
+        ("secret", "role/bare", "rewritten"),
         ("secret", "role/web", "rewritten"),
     }
-    assert {("role", "role/app", "rewritten"), ("kv2", "metadata", "added")} <= found
+    assert not [one for one in found if one[0] == "key"]
+    assert {
+        ("role", "role/app", "rewritten"),
+        ("token role", "batch", "rewritten"),
+        ("kv2", "metadata", "added"),
+    } <= found
 
 
 @pytest.mark.openbao

@@ -10,6 +10,8 @@
     vault_restore_test_node:
       seal_options: "{{ vault_server_seal_options }}"
       seal_credentials: {access_key: "{{ lab_aws.AWS_ACCESS_KEY_ID }}", secret_key_credential: restore-s3}
+      # On this host, vault is a script that starts this program.
+      vault_binary: /srv/vault
       restored_role_id: restore-test
       restored_secret_id_credential: restore-secret-id
     vault_restore_test_credentials:

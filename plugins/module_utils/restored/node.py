@@ -21,6 +21,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple, Union
+from urllib.parse import quote
 
 from ..errors import CustodesError
 from ..host.paths import open_file, open_for_reading, remove_file
@@ -50,7 +51,9 @@ CANDIDATES = 3
 
 _INHERITED = ("AWS_", "AZURE_", "GOOGLE_", "VAULT_LICENSE", "VAULT_TRANSIT_SEAL_", "SSL_CERT_")
 _LOG_BYTES = 2**20
-_DAMAGED_TABLE = r"failed to (?:read|load|decompress).{0,40}(?:mount|auth|audit) table.*decryption failed"
+_DAMAGED_TABLE = (
+    r"\[ERROR\] core: .*failed to (?:read|load|decompress).{0,40}(?:mount|auth|audit) table.*decryption failed"
+)
 _HOPELESS = rf"{_DAMAGED_TABLE}|failed to unseal core|post-unseal setup failed"
 
 
@@ -108,6 +111,10 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
                     f"Cannot use {snapshot.copy.entry.name}: the step '{step}' failed: {error}"
                 ) from error
             seconds[step] = round(time.monotonic() - started, 1)
+        # The copy would enforce the rate limits of its origin. The login may lack the permission to remove them.
+        for quota in info.passport["quotas"]:
+            with suppress(VaultError):
+                node.client.request("DELETE", f"sys/quotas/rate-limit/{quote(quota)}")
         yield Restored(node.client, snapshot, seconds)
 
 
@@ -229,8 +236,9 @@ class _Node:
             except VaultAuthError as error:
                 if not options.key_shares:
                     raise VaultAuthError(
-                        f"{error} The snapshot must be newer than the secret ID, and the AppRole must accept the "
-                        f"address {CLIENT_ADDRESS}. To log in without an AppRole, set key_shares."
+                        f"The node refused the AppRole {options.restored_role_id}. Its secret ID must be older than "
+                        f"the snapshot, must not have expired, and must accept the address {CLIENT_ADDRESS}. To log in "
+                        f"without an AppRole, use key shares. The response was: {error.__cause__ or error}"
                     ) from error
         self.client.token = generate_root(self._admin, options.key_shares)
         return None
@@ -261,9 +269,9 @@ class _Node:
         """Return the error for a failed step, with the end of the log, which is removed with the node."""
         log = self._read_log()
         lines = [line for line in log.splitlines() if re.search(r"\[ERROR\]|^[Ee]rror|^(?:bwrap|nsenter):", line)]
-        tail = " / ".join(hide_in_server_error(line)[:400] for line in lines[-3:]) or "no error"
+        tail = " / ".join(hide_in_server_error(line)[:400] for line in lines[-3:])
         kind = ContentError if re.search(_DAMAGED_TABLE, log) else RestoredNodeError
-        return kind(f"{message} The live cluster was not changed. The log of the restored node has: {tail}")
+        return kind(f"{message} The live cluster was not changed.{tail and f' The node logged: {tail}'}")
 
     def _build_config(self, seal_type: str) -> dict[str, Any]:
         options, timeout = self._options, f"{self._options.restore_timeout:.0f}s"

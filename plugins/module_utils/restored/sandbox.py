@@ -58,11 +58,14 @@ class Sandbox:
         self.create_socket = self._network.create_socket
         for address in allowed:
             self._network.allow(address)
-        make_directory(directory / "root" / self.home[1:])
-        self._mounts = ["--bind", str(directory / "root"), "/", "--proc", "/proc", "--dev", "/dev"]
+        root = directory / "root"
+        for path in (self.home, "/dev/shm"):  # noqa: S108 - inside the sandbox
+            make_directory(f"{root}{path}")
+        self._discard_unix("/dev/log", socket.SOCK_DGRAM)
+        self._mounts = ["--bind", str(root), "/", "--proc", "/proc", "--dev", "/dev"]
+        self._mounts += [word for path in ("/dev/shm", "/dev/log") for word in ("--bind", f"{root}{path}", path)]  # noqa: S108
         for option, paths in (("--ro-bind-try", SYSTEM_PATHS), ("--ro-bind", read_only_paths)):
             self._mounts += [word for path in paths for word in (option, path, path)]
-        self._discard_unix("/dev/log", socket.SOCK_DGRAM)
 
     def discard_audit_logs(self, devices: Sequence[Mapping[str, str]]) -> None:
         """Listen at the address of each socket audit device, because Vault refuses requests that it cannot log."""
@@ -76,13 +79,13 @@ class Sandbox:
                     self._network.discard(address, socket.SOCK_DGRAM if "udp" in kind else socket.SOCK_STREAM)
 
     def _discard_unix(self, path: str, kind: int) -> None:
-        name = f"sink-{len(self._mounts)}"
+        """Create the socket before the server starts. As a mount point, an untrusted path could lead bwrap outside."""
+        parent, name = os.path.split(os.path.normpath(path))
         sink = self._stack.enter_context(socket.socket(socket.AF_UNIX, kind))
         # The path of a socket has at most 107 bytes.
-        with open_private_directory(self._directory) as directory:
+        with open_private_directory(f"{self._directory}/root{parent}", create=True) as directory:
             sink.bind(f"/proc/self/fd/{directory.handle}/{name}")
         serve(self._stack, sink, drain)
-        self._mounts += ["--bind", str(self._directory / name), os.path.normpath(path)]
 
     def build_command(self, binary: str, configs: Mapping[str, bytes]) -> tuple[list[str], list[int]]:
         """Return the command that starts the server, and the descriptors that it needs. Call this once."""

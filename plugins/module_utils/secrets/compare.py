@@ -119,7 +119,9 @@ def compare(old: Side, new: Side, selection: Selection) -> Iterator[Difference]:
     for path in filter(selection.matches, sorted(old_mounts.keys() | new_mounts.keys())):
         yield _compare_plain(path, MOUNT, old_mounts.get(path), new_mounts.get(path))
     with ThreadPoolExecutor(THREADS) as pool:
-        for source, target in _pair(objects.list_collections(old_mounts), objects.list_collections(new_mounts)):
+        for source, target in _pair(
+            objects.list_collections(old_mounts), objects.list_collections(new_mounts), selection
+        ):
             sides = [(side, one) for side, one in ((old, source), (new, target)) if one]
             # A mount that was moved has two paths.
             prefix = next((one.path for _side, one in sides if selection.may_contain(one.path)), "")
@@ -128,9 +130,14 @@ def compare(old: Side, new: Side, selection: Selection) -> Iterator[Difference]:
                 yield from filter(None, pool.map(partial(_compare_object, old, new, source, target), batch))
 
 
-def _pair(old: list[Collection], new: list[Collection]) -> Iterator[tuple[Optional[Collection], Optional[Collection]]]:
+def _pair(
+    old: list[Collection], new: list[Collection], selection: Selection
+) -> Iterator[tuple[Optional[Collection], Optional[Collection]]]:
     """Pair by UUID. A mount that was disabled and enabled again has only its path in common with the old one."""
-    by_uuid = {(one.kind, one.uuid): one for one in new}
+    # If a mount was moved and another one has taken its path, the selection decides which one is meant.
+    taken = {one.path for one in new} & {one.path for one in old}
+    moved = {one.uuid for one in old if one.path in taken}
+    by_uuid = {(one.kind, one.uuid): one for one in new if one.uuid not in moved or selection.may_contain(one.path)}
     pairs = {source: by_uuid.get((source.kind, source.uuid)) for source in old}
     by_path = {(one.kind, one.path, one.type): one for one in new if one not in pairs.values()}
     for source, target in pairs.items():
@@ -163,10 +170,12 @@ def _compare_object(
     if isinstance(name, Difference):
         return name
     kind, prefix = (target or source or objects.POLICIES)[:2]
+    place = "in the snapshot, with the login of the restored node: "
     try:
-        before, after = source and old.describe(source, name), target and new.describe(target, name)
+        before, place = source and old.describe(source, name), ""
+        after = target and new.describe(target, name)
     except ITEM_ERRORS as error:
-        return Difference(prefix + name, kind, UNREADABLE, str(error))
+        return Difference(prefix + name, kind, UNREADABLE, f"{place}{error}")
     if before is None and after is None:
         return None
     result = (
@@ -175,7 +184,9 @@ def _compare_object(
         else _compare_plain(prefix + name, kind, before, after)
     )
     if result.action and target is None:
-        return result._replace(action="", detail="its mount does not exist; enable the mount, and run this again")
+        return result._replace(action="", detail="no mount of this type and KV version has its path; enable one")
+    if source and target and source.path != target.path and result.status != SAME:
+        result = result._replace(detail=f"{result.detail}; its mount was moved from {source.path}")
     return (
         result._replace(seen=objects.fingerprint(kind, after), source=source, target=target)
         if result.action
@@ -204,18 +215,24 @@ def _compare_versions(path: str, before: Optional[State], after: Optional[State]
     if after is None:
         return result._replace(status=MISSING, detail="deleted with all its versions", action=WRITE)
     is_same_version = (old, before["created"]) == (new, after["created"])
+    # Destroying a version is the way to withdraw a leaked value.
+    is_withdrawn = str(old) in after["destroyed"]
+    result = result._replace(grants_access=is_withdrawn or after["state"] == "destroyed")
     if after["state"] == "deleted":
-        origin = "" if is_same_version else ", which is not the version in the snapshot,"
-        detail = f"version {new}{origin} was deleted at {format_time(after['changed'])}"
-        return result._replace(status=MISSING, detail=detail, action=UNDELETE)
+        detail = f"version {new} was deleted at {format_time(after['changed'])}"
+        if is_same_version:
+            return result._replace(status=MISSING, detail=detail, action=UNDELETE)
+        # An intruder may have written that version, so only the operator can decide to undelete it.
+        detail += f"; this restores the snapshot's version {old}, and 'vault kv undelete' would restore version {new}"
+        return result._replace(status=MISSING, detail=detail, action=WRITE)
     if after["state"] == "destroyed":
-        # Destroying a version is the way to withdraw a leaked value.
-        return result._replace(status=MISSING, detail=f"version {new} was destroyed", action=WRITE, grants_access=True)
+        return result._replace(status=MISSING, detail=f"version {new} was destroyed", action=WRITE)
     if is_same_version:
         return result
     is_later = after["changed"] >= before["changed"]
     status = NEWER if after["version"] > before["version"] and is_later else CHANGED if is_later else OLDER
     detail = f"version {new} was written at {format_time(after['changed'])}; the snapshot has version {old}"
+    detail += ", which was destroyed" * is_withdrawn + f" from {format_time(before['changed'])}" * (old == new)
     return result._replace(status=status, detail=detail, action=WRITE)
 
 

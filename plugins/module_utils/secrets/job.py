@@ -31,6 +31,7 @@ from ..snapshot.stores import open_store
 from ..snapshot.stores.base import Store
 from ..snapshot.stores.options import STORES_SPEC
 from ..text import escape_line
+from ..times import parse_time
 from ..vault.client import VaultClient
 from ..vault.health import read_health
 from . import compare, replaced
@@ -81,7 +82,8 @@ class Job:
             check(snapshot)
             self.report(f"Restoring {snapshot.copy.entry.name} on an isolated node.")
             with restored_node(self.node, snapshot, self.environ) as node, self.log_in() as client:
-                yield Cluster(node.client), Cluster(client.for_leader(), self.rate)
+                taken_at = parse_time(snapshot.to_dict()["taken_at"])
+                yield Cluster(node.client, self.rate, taken_at), Cluster(client.for_leader(), self.rate)
 
     def report(self, text: str) -> None:
         """Append a line to the progress file, because a module cannot print while it runs."""
@@ -140,9 +142,16 @@ def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_clu
     if not any(counts.values()):
         raise SecretsError(
             f"No object in {facts['name']} or in the live cluster matches the paths. Nothing was changed. Write a path "
-            "as for 'vault kv get', such as secret/app/db, or end it with a slash for a directory."
+            "as for 'vault kv get', without data/, such as secret/app/db. End a directory with a slash. Give several "
+            "paths as a list."
         )
-    header = {"compared_at": _now(), "cluster": cluster, "snapshot": facts, "counts": counts}
+    header = {
+        "comparison_id": os.urandom(8).hex(),
+        "compared_at": _now(),
+        "cluster": cluster,
+        "snapshot": facts,
+        "counts": counts,
+    }
     write_json(job.directory / COMPARISON, {**header, "differences": [one._asdict() for one in differences]})
     restorable = [one for one in differences if one.action]
     return {
@@ -177,10 +186,13 @@ def _load(path: Path) -> tuple[dict[str, Any], list[Difference]]:
         raise SecretsError(f"{path} is missing or invalid. Nothing was changed. Run the comparison first.") from error
 
 
-def run_restore(job: Job, confirm: str, grants: Sequence[str], password: str, *, check_mode: bool) -> dict[str, Any]:
+def run_restore(
+    job: Job, comparison_id: str, confirm: str, grants: Sequence[str], password: str, *, check_mode: bool
+) -> dict[str, Any]:
     """Restore the objects of the last comparison, and return the module's result.
 
     Args:
+        comparison_id: the ID of the comparison that the operator has seen.
         confirm: the number of restorable objects and the name of the cluster, separated by a space.
         grants: the paths that the operator has confirmed although they may grant access. The others are skipped.
         password: the password for the copies of replaced content.
@@ -189,20 +201,30 @@ def run_restore(job: Job, confirm: str, grants: Sequence[str], password: str, *,
         CustodesError: nothing was restored. If single objects fail, the result has ``failed`` instead.
     """
     comparison, differences = _load(job.directory / COMPARISON)
+    if comparison.get("comparison_id") != comparison_id:
+        raise SecretsError(
+            f"Another run has replaced the comparison in {job.directory}. Nothing was changed. Run this again, and "
+            "give each simultaneous run its own directory."
+        )
     identity, cluster = job.identify(), comparison["cluster"]
     if identity["cluster"] != cluster:
         raise SecretsError(f"The comparison is for {cluster}, not for {identity['cluster']}. Nothing was changed.")
     if " ".join(confirm.split()) != (expected := f"{len(differences)} {cluster['name']}"):
-        raise SecretsError(f"The confirmation is not '{expected}'. Nothing was changed. Run this again to confirm.")
+        raise SecretsError(f"The confirmation is not '{expected}'. Nothing was changed.")
     chosen = [one for one in differences if not one.grants_access or one.path in grants]
     if not password and (first := next(filter(_replaces, chosen), None)):
         raise SecretsError(
             f"Cannot replace {first.path} without a password for the encrypted copy of its live content. Nothing was "
-            "changed. Set copy_password."
+            "changed. Enter one, or set vault_secrets_copy_password (module option copy_password)."
         )
     skipped = [one.path for one in differences if one.grants_access and one.path not in grants]
+    if skipped and not chosen:
+        raise SecretsError(
+            f"Nothing was changed. These objects may grant access, and were not confirmed: {', '.join(skipped)}. "
+            "Answer yes for each one, or list them in vault_secrets_confirm_grants (module option confirm_grants)."
+        )
     if check_mode or not chosen:
-        return {"changed": bool(chosen), "objects": [], "skipped": skipped, "summary": [f"Skipped: {len(skipped)}."]}
+        return {"changed": bool(chosen), "objects": [], "unconfirmed": skipped, "summary": []}
 
     def check(snapshot: FetchResult) -> None:
         if snapshot.to_dict()["sha256"] != comparison["snapshot"]["sha256"]:
@@ -219,7 +241,7 @@ def run_restore(job: Job, confirm: str, grants: Sequence[str], password: str, *,
 
     rows = []
     with job.open_sides(comparison["snapshot"]["name"], check) as (old, new):
-        record("started", **identity, snapshot=comparison["snapshot"], objects=len(chosen), skipped=skipped)
+        record("started", **identity, snapshot=comparison["snapshot"], objects=len(chosen), unconfirmed=skipped)
         for number, one in enumerate(chosen, 1):
             facts = {"path": one.path, "action": one.action, "version_before": one.live_version}
             record("writing", **facts, snapshot_version=one.snapshot_version)
@@ -242,16 +264,15 @@ def _summarize(rows: list[dict[str, Any]], skipped: list[str], untried: int, rec
     problems = [f"{row['path']}: {row['problem']}" for row in rows if row["problem"]]
     lines = [
         f"Objects: {', '.join(f'{count} {result}' for result, count in counts.items())}. The record is {record}.",
+        *(f"{path} was not restored, because it may grant access and was not confirmed." for path in skipped),
         *(f"To do for {row['path']}: {row['todo']}" for row in rows if row["todo"]),
-        *(
-            f"{row['path']} has no check-and-set. Its previous content is in {row['copy']}."
-            for row in rows
-            if row["copy"]
-        ),
+        *(f"{row['path']} was replaced. Its previous content is in {row['copy']}." for row in rows if row["copy"]),
     ]
-    result = {"changed": bool(counts[RESTORED] or problems), "objects": rows, "skipped": skipped, "summary": lines}
+    result = {"changed": bool(counts[RESTORED] or problems), "objects": rows, "unconfirmed": skipped, "summary": lines}
     if problems:
-        message = f"Cannot restore every object. {' '.join(problems[:10])} {lines[0]} Run this again to continue."
+        message = (
+            f"Cannot restore every object. {' '.join(problems[:10])} {lines[0]} Fix the cause, and run this again."
+        )
         result.update(failed=True, msg=message, error_type=SecretsError.__name__)
     return result
 

@@ -23,7 +23,11 @@ from ..vault.fast_reads import FastReader
 from ..vault.responses import invalid_response_error
 
 KV1, KV2, POLICY, ROLE, PKI_ROLE, ISSUER, MOUNT = "kv1", "kv2", "policy", "role", "pki_role", "issuer", "mount"
-ROLE_DIRECTORIES = {"approle": "role/", "kubernetes": "role/", "jwt": "role/", "oidc": "role/", "userpass": "users/"}
+ROLE_DIRECTORIES = {
+    **dict.fromkeys(("approle", "kubernetes", "jwt", "oidc"), "role/"),
+    **dict.fromkeys(("token", "ns_token"), "roles/"),
+    "userpass": "users/",
+}
 
 _MOUNT_FIELDS = ("type", "description", "config", "options", "local", "seal_wrap")
 _OLD_NAMES = ("policies", "ttl", "max_ttl", "period", "num_uses", "bound_cidrs", "bound_cidr_list")
@@ -83,10 +87,11 @@ class Cluster:
     Args:
         client: a client with a token. Each thread gets its own copy.
         rate: maximum number of requests per second, or 0.
+        taken_at: for a snapshot, its Unix time. A version that has expired since then counts as live.
     """
 
-    def __init__(self, client: VaultClient, rate: float = 0) -> None:
-        self._client, self._local = client, threading.local()
+    def __init__(self, client: VaultClient, rate: float = 0, taken_at: float = 0) -> None:
+        self._client, self._local, self._taken_at = client, threading.local(), taken_at
         self._interval, self._next, self._lock = 1 / rate if rate else 0, 0.0, threading.Lock()
 
     def _get_client(self) -> VaultClient:
@@ -134,24 +139,35 @@ class Cluster:
     def describe(self, collection: Collection, name: str) -> Optional[State]:
         """Return the state of an object, or None if it does not exist. It contains no secret."""
         data = self.read(collection.get_api_path(name), schema=_METADATA if collection.kind == KV2 else dict)
-        return None if data is None else describe(collection.kind, data)
+        return None if data is None else describe(collection.kind, data, self._taken_at)
 
 
-def describe(kind: str, data: Mapping[str, Any]) -> State:
+def describe(kind: str, data: Mapping[str, Any], now: float = 0) -> State:
     """Return the part of a response that a comparison needs."""
     if kind == KV2:
         number = data.get("current_version") or 0
         version = (data.get("versions") or {}).get(str(number)) or {}
-        state = "live" if is_live(version) else "destroyed" if version.get("destroyed") or not version else "deleted"
+        state = (
+            "live" if is_live(version, now) else "destroyed" if version.get("destroyed") or not version else "deleted"
+        )
         deleted = parse_time(version.get("deletion_time")) if state == "deleted" else 0
         # Vault does not record when a version was destroyed.
         changed = 0 if state == "destroyed" else max(deleted, parse_time(version.get("created_time")))
-        return {"version": number, "created": version.get("created_time"), "state": state, "changed": changed}
+        destroyed = sorted(key for key, one in (data.get("versions") or {}).items() if (one or {}).get("destroyed"))
+        return {
+            "version": number,
+            "created": version.get("created_time"),
+            "state": state,
+            "changed": changed,
+            "destroyed": destroyed,
+        }
     if kind == KV1:
         return {"value": hmac.digest(_DIGEST_KEY, json.dumps(data, sort_keys=True).encode(), "sha256").hex()}
-    if kind in (POLICY, ISSUER):
-        field = "policy" if kind == POLICY else "issuer_name"
-        return {field: data.get(field)}
+    if kind == ISSUER:
+        return {"issuer_name": data.get("issuer_name")}
+    if kind == POLICY:
+        # OpenBao has further settings, such as an expiration.
+        return {name: value for name, value in data.items() if value and name not in ("name", "version", "modified")}
     return {
         name: value
         for name, value in data.items()
@@ -159,13 +175,10 @@ def describe(kind: str, data: Mapping[str, Any]) -> State:
     }
 
 
-def is_live(version: Mapping[str, Any]) -> bool:
+def is_live(version: Mapping[str, Any], now: float = 0) -> bool:
     """Return whether a version of a KV version 2 secret is readable. Its deletion can be scheduled for later."""
-    return (
-        bool(version)
-        and not version.get("destroyed")
-        and not 0 < parse_time(version.get("deletion_time")) <= time.time()
-    )
+    is_deleted = 0 < parse_time(version.get("deletion_time")) <= (now or time.time())
+    return bool(version) and not (version.get("destroyed") or is_deleted)
 
 
 def fingerprint(kind: str, state: Optional[State]) -> str:

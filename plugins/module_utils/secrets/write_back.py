@@ -9,7 +9,9 @@ A write that was interrupted can be repeated: an object that already equals the 
 from __future__ import annotations
 
 import base64
+import json
 import os
+import shlex
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional
 
@@ -17,11 +19,11 @@ from ..vault.errors import VaultApiError
 from . import objects
 from .compare import UNDELETE, Difference
 from .errors import SecretsError
-from .objects import KV1, KV2, Cluster, Collection
+from .objects import KV1, KV2, PKI_ROLE, POLICY, Cluster, Collection
 
 RESTORED, UNCHANGED, FAILED = "restored", "already restored", "failed"
 DEFAULT_MAX_VERSIONS = 10
-_SETTINGS = ("max_versions", "cas_required", "delete_version_after", "custom_metadata")
+_SETTINGS = ("max_versions", "cas_required", "delete_version_after", "custom_metadata", "metadata_cas_required")
 _CHANGED = "It has changed since the comparison, so it was not written. Run this again to compare it again."
 
 KeepCopy = Callable[[str, Mapping[str, Any]], str]
@@ -59,6 +61,11 @@ def _read_version(cluster: Cluster, collection: Collection, name: str, version: 
     return (cluster.read(f"{collection.path}data/{name}", f"?version={version}") or {}).get("data")
 
 
+def _is_equal(one: object, other: object) -> bool:
+    """Compare as JSON, because Python takes true for 1."""
+    return json.dumps(one, sort_keys=True) == json.dumps(other, sort_keys=True)
+
+
 def _undelete(live: Cluster, target: Collection, name: str, difference: Difference) -> Outcome:
     state, version = live.describe(target, name), difference.live_version
     if state and (state["version"], state["state"]) == (version, "live"):
@@ -69,8 +76,7 @@ def _undelete(live: Cluster, target: Collection, name: str, difference: Differen
     metadata = live.read(target.get_api_path(name)) or {}
     if not objects.is_live((metadata.get("versions") or {}).get(str(version)) or {}):
         raise SecretsError(f"Vault accepted the request to undelete version {version}, but it is still deleted.")
-    is_later = version != difference.snapshot_version
-    return Outcome(RESTORED, version, "This version is not the one in the snapshot. Check its value." * is_later)
+    return Outcome(RESTORED, version)
 
 
 def _write_version(
@@ -79,7 +85,7 @@ def _write_version(
     metadata = live.read(target.get_api_path(name))
     state = metadata and objects.describe(KV2, metadata)
     current = state["version"] if state else 0
-    is_done = bool(state and state["state"] == "live" and _read_version(live, target, name, current) == value)
+    is_done = bool(state and state["state"] == "live" and _is_equal(_read_version(live, target, name, current), value))
     if not is_done:
         if objects.fingerprint(KV2, state) != difference.seen:
             raise SecretsError(_CHANGED)
@@ -91,7 +97,7 @@ def _write_version(
                 raise SecretsError(_CHANGED) from error
             raise
         current = response.get("version")
-        if _read_version(live, target, name, current) != value:
+        if not _is_equal(_read_version(live, target, name, current), value):
             raise SecretsError(f"Version {current} was written, but reading it back returns another value.")
     todo = ""
     if difference.live_version is None:
@@ -116,14 +122,14 @@ def _check_history(live: Cluster, target: Collection, path: str, metadata: Mappi
         raise SecretsError(
             f"A new version would remove version {', '.join(lost)}, because max_versions is {limit}. It was not "
             f"written. Raise the limit, then run this again: vault kv metadata put -max-versions={len(versions) + 1} "
-            f"{path}"
+            f"{shlex.quote(path)}"
         )
 
 
 def _replace(
     snapshot: Cluster, live: Cluster, source_path: str, target: Collection, difference: Difference, keep_copy: KeepCopy
 ) -> Outcome:
-    """Write an object that has no check-and-set. A write between the read here and this write is lost."""
+    """Write an object that may have no check-and-set. A write between the read here and this write is lost."""
     kind, path = difference.kind, difference.path
     data = snapshot.read(source_path)
     if data is None:
@@ -132,18 +138,22 @@ def _replace(
     body, todo = dict(data if kind == KV1 else wanted), ""
     if difference.seen == "absent" and target.type == "approle":
         body["role_id"] = (snapshot.read(f"{source_path}/role-id") or {}).get("role_id")
-        todo = f"It has its old role ID, but no secret ID. Issue new ones: vault write -f {path}/secret-id"
+        todo = f"It has its old role ID, but no secret ID. Issue new ones: vault write -f {shlex.quote(path)}/secret-id"
     elif difference.seen == "absent" and target.type == "userpass":
         # Vault creates no user without a password. This one is never stored or shown.
         body["password"] = base64.b64encode(os.urandom(33)).decode()
-        todo = f"The user has a random password. Set a new one: vault write {path}/password password=-"
+        todo = f"The user has a random password. Set a new one: vault write {shlex.quote(path)}/password password=-"
     before = live.read(path)
     state = None if before is None else objects.describe(kind, before)
     if state == wanted:
         return Outcome(UNCHANGED, todo=todo)
     if objects.fingerprint(kind, state) != difference.seen:
         raise SecretsError(_CHANGED)
-    if state is not None and kind != KV1:
+    if kind == POLICY and "version" in data:
+        body["cas"] = before["version"] if before else -1  # Only OpenBao has versions of policies.
+    elif kind == PKI_ROLE:
+        body.update({name: [] for name, value in data.items() if value == []})  # A missing list gets a default.
+    if state is not None and kind not in (KV1, POLICY):
         # An update keeps the parameters that it does not name. This one can only be set when a role is created.
         body = {**{name: type(value)() for name, value in state.items()}, **body}
         body.pop("local_secret_ids", None)

@@ -35,13 +35,15 @@ _UUID = "[0-9a-f-]{36}"
 _KINDS = (
     ("policy", r"sys/policy/(?P<name>.+)"),
     ("mount table", r"(?P<name>core/(?:local-)?(?:mounts|auth|audit|namespaces)(?:/.*)?)"),
-    ("key", r"(?P<name>core/(?:keyring|master|root-key|shamir-kek|seal-config|recovery-.*|hsm/.*))"),
+    ("key", r"(?P<name>core/(?:shamir-kek|seal-config|recovery-.*|hsm/.*))"),
     ("plugin", r"core/plugin-catalog/(?P<name>.+)"),
     ("audit device", rf"audit/(?P<name>{_UUID})/.*"),
     ("lease", r"sys/expire/id/(?P<name>.+)/[^/]*"),
+    ("token role", r"sys/token/roles/(?P<name>.+)"),
     ("token", r"sys/token/(?:id|accessor|parent)/.*"),
     ("secret ID", rf"auth/(?P<mount>{_UUID})/(?:secret_id|accessor)(?:_local)?/.*"),
-    ("role", rf"auth/(?P<mount>{_UUID})/(?P<name>(?:role|user|cert|group)/.+)"),
+    ("role", rf"auth/(?P<mount>{_UUID})/(?P<name>(?:role|cert|group)/.+)"),
+    ("user", rf"auth/(?P<mount>{_UUID})/user/(?P<name>.+)"),
     ("auth method", rf"auth/(?P<mount>{_UUID})/(?P<name>[^/]+).*"),
     ("identity", rf"logical/{_UUID}/(?:packer|oidc_\w+)/.*"),
     ("kv2", rf"logical/(?P<mount>{_UUID})/{_UUID}/(?P<name>metadata|versions)/.*"),
@@ -113,7 +115,7 @@ def classify(key: str, mounts: Mapping[str, str]) -> tuple[str, str]:
     rest = key[len(namespace) :]
     kind, parts = next((kind, match.groupdict()) for kind, text in _KINDS if (match := re.fullmatch(text, rest, re.S)))
     mount = mounts.get(parts["mount"], f"({parts['mount']})/") if "mount" in parts else ""
-    return kind, f"{namespace}{mount}{parts.get('name', '')}"
+    return kind, f"{namespace}{mount}{'users/' * (kind == 'user')}{parts.get('name', '')}"
 
 
 def compare(stores: Sequence[Store], names: Sequence[str], directory: Path) -> dict[str, Any]:
