@@ -12,6 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.canary import
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import metrics as recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test import job as restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import metrics as snapshot
 from lab.situations import read_rules
 
@@ -38,6 +39,7 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
         + record.render_metrics([])
         + recovery.render_metrics({"status": "failed", "nodes": []}, 1.0)
         + canary.render_metrics({"name": "a", "failed_step": None, "steps": {"login": 1}}, ["login"])
+        + restore_test.render_metrics({"result": "passed", "last_passed": 1, "seconds": 1})
     )
     recorded_names = [rule["record"] for rule in read_rules() if "record" in rule]
     documented_names = re.findall(r"^\| `([\w:]+)` \|", (REFERENCE / "metrics.md").read_text(), re.MULTILINE)

@@ -39,6 +39,7 @@ DATA: dict[str, Any] = {
         "index": 4711,
         "sha256": "9f86",
         "size": 48211,
+        "restore_test": None,
         "manifest": {"cluster_name": "prod"},
         "rejected": [{"name": "newer.snap", "store": "/backups", "problem": "it is cut | short"}],
     },
