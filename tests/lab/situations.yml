@@ -498,7 +498,6 @@ situations:
   - alert: VaultRestoreTestFailed
     fault: A restore test fails
     near_miss: A restore test passes
-    measured: 19
     job: node
     series:
       'vault_snapshot_restore_result{result="passed"}': [1, 0, 1]
@@ -507,7 +506,7 @@ situations:
   - alert: VaultRestoreTestStale
     fault: The last restore test passed eight days ago
     near_miss: It passed seven days ago
-    measured: 619
+    threshold: age
     budget: 660
     job: node
     series:

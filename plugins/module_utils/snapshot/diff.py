@@ -57,7 +57,7 @@ def read_entries(path: Path) -> Iterator[tuple[bytes, bytes]]:
     """Yield the key and the rest of each entry of a verified snapshot. Raises SnapshotCorruptError."""
     try:
         with open_for_reading(path) as file, tarfile.open(fileobj=gzip.GzipFile(fileobj=file), mode="r:") as archive:
-            state = archive.extractfile(next(member for member in archive if member.name == "state.bin"))
+            state = next((archive.extractfile(member) for member in archive if member.name == "state.bin"), None)
             data, position, previous = b"", 0, b""
             while state and (chunk := state.read(_CHUNK)):
                 data, position = data[position:] + chunk, 0

@@ -100,7 +100,7 @@ groups:
 
       # The limit allows a weekly test.
       - alert: VaultRestoreTestStale
-        expr: time() - vault_snapshot_last_restored_timestamp_seconds > (8 * 86400)
+        expr: time() - last_over_time(vault_snapshot_last_restored_timestamp_seconds[10m]) > (8 * 86400)
         for: 10m
         labels:
           severity: warning
