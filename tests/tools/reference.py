@@ -131,7 +131,8 @@ def alerts() -> str:
     for case in SITUATIONS:
         page = re.sub(r"(?<=.)(?=[A-Z])", "-", case.alert).lower()
         link = f"[`{case.alert}`](../runbooks/alerts/{page}.md)"
-        rows.append(f"| {case.fault} | {link} | {case.measured} s | {case.budget} s | {case.near_miss} |")
+        measured = "not measured" if case.measured is None else f"{case.measured} s"
+        rows.append(f"| {case.fault} | {link} | {measured} | {case.budget} s | {case.near_miss} |")
     return "\n".join(rows) + "\n"
 
 
