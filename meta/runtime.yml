@@ -11,6 +11,8 @@ action_groups:
     - vault_cluster_info
     - vault_generate_root
     - vault_health_info
+    - vault_lost_window_repair
+    - vault_lost_window_review
     - vault_operator_init
     - vault_pods_info
     - vault_pods_lock

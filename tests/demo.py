@@ -13,8 +13,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.audit.summary import summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.charts import duration
 from lab import Lab, LabError
+from lab.afternoon import enable_audit, run_canary
 from lab.binaries import server
 from lab.cache import cache_directory
 from lab.playbook import RECOVER_VAULT, ROOT, Playbook
@@ -25,10 +27,11 @@ from lab.vault import VaultCluster
 
 BACK_UP_VAULT = "tests/lab/playbooks/back-up-vault.yml"
 RECOVER_SECRETS = "playbooks/recover_vault_secrets.yml"
+REVIEW_LOST_WINDOW = "playbooks/review_lost_window.yml"
 BUCKET = "vault-snapshots"
 OUTPUT = ROOT / "build" / "demo"
 PAGE = OUTPUT / "recovery.html"
-PARTS = 7
+PARTS = 8
 
 
 def login(role: AppRole) -> dict[str, str]:
@@ -66,7 +69,8 @@ def start(lab: Lab, progress: Progress) -> tuple[VaultCluster, Seed]:
         cluster.initialize(wait_voters=False)
         # By default, a new node must be healthy for 10 s before it votes. The snapshot includes this setting.
         cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
-    with progress.task("Write secrets, policies and logins, and connect a database"):
+    with progress.task("Enable the audit log, write secrets, policies and logins, and connect a database"):
+        enable_audit(cluster)
         seeded = seed(cluster, lab)
     if not seeded.dynamic_canaries:
         progress.note(f"This {cluster.server} has no database engine: the demo leaves out database credentials.")
@@ -146,6 +150,34 @@ def restore_secret(lab: Lab, progress: Progress, cluster: VaultCluster, variable
     return "secret/app/database was deleted, and is back with its old value"
 
 
+def change_cluster(lab: Lab, cluster: VaultCluster, token: dict[str, str]) -> None:
+    """Make the changes that the recovery will lose, and run the canary once."""
+    client = cluster.client()
+    client.secrets.kv.v2.create_or_update_secret("app/api", {"token": "rotated"})
+    client.auth.token.revoke_accessor(token["accessor"])
+    client.secrets.kv.v2.create_or_update_secret("custodes-canary/read", {"value": "any"})
+    run_canary(cluster, cluster.root_token, lab.directory)
+
+
+def review_window(lab: Lab, progress: Progress, cluster: VaultCluster, vault: dict[str, str], token: str) -> list[str]:
+    """Review and repair the lost window, and return its summary. Raises LabError if the token stays valid."""
+    statuses = [cluster.leader().request("GET", "auth/token/lookup-self", token=token).status_code]
+    variables = {
+        "vault_lost_window_vault": vault,
+        "vault_lost_window_sources": [{"name": "nodes", "type": "audit_file", "url": f"{cluster.directory}/audit.log"}],
+        "vault_lost_window_recovery": str(lab.directory / "recovery"),
+        "vault_lost_window_directory": str(directory := lab.directory / "lost-window"),
+        "vault_lost_window_until": "end",
+        "vault_lost_window_confirm": "1 prod",
+    }
+    progress.play(Playbook(variables, directory, None, REVIEW_LOST_WINDOW))
+    statuses.append(cluster.leader().request("GET", "auth/token/lookup-self", token=token).status_code)
+    if statuses != [200, 403]:
+        raise LabError(f"The revoked token got {statuses} before and after the repair, not 200 and 403.")
+    shutil.copy(directory / "lost-window.html", OUTPUT)
+    return summarize(json.loads((directory / "lost-window.json").read_text()))
+
+
 def summary(record: dict[str, Any], proofs: list[str]) -> list[str]:
     """Return the result in a few lines."""
     static = sorted({secret["path"] for secret in record["secrets"] if secret["kind"] != "dynamic"})
@@ -174,9 +206,12 @@ def demo(lab: Lab, progress: Progress) -> None:
     cluster, seeded = start(lab, progress)
     inventory, root_token, store = lab.inventory(cluster), cluster.root_token, create_store(lab)
     node = {**node_options(lab, cluster, lab.directory / "restored"), **create_login(cluster)}
+    leaked = cluster.client().auth.token.create(display_name="leaked", policies=["default"])["auth"]
     progress.part("Back the cluster up to S3, with the module vault_snapshot_backup")
     back_up(lab, progress, inventory, seeded, store)
     progress.part("Lose the cluster")
+    with progress.task("After the snapshot, rotate a secret and revoke a leaked token"):
+        change_cluster(lab, cluster, leaked)
     with progress.task("Kill all three nodes, delete their data, start new, empty nodes"):
         cluster.wipe_and_start()
     progress.part("Recover the cluster from the newest snapshot in S3, with the playbook recover-vault.yml")
@@ -185,8 +220,9 @@ def demo(lab: Lab, progress: Progress) -> None:
     with progress.task("Read a secret from every node"):
         proofs = verify_secrets(lab, cluster, root_token, seeded)
     progress.part("Delete one secret, and bring it back with the playbook recover_vault_secrets.yml")
+    vault = {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": root_token}
     variables = {
-        "vault_secrets_vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": root_token},
+        "vault_secrets_vault": vault,
         "vault_secrets_store": store,
         "vault_secrets_node": node,
         "vault_secrets_paths": "secret/app/database",
@@ -194,10 +230,16 @@ def demo(lab: Lab, progress: Progress) -> None:
         "vault_secrets_confirm": "1 prod",
     }
     proofs.append(restore_secret(lab, progress, cluster, variables))
+    progress.part("Find what the recovery has lost, with the playbook review_lost_window.yml")
+    window = review_window(lab, progress, cluster, vault, leaked["client_token"])
     progress.part("Result")
     for line in summary(record, proofs):
         progress.line(line)
+    progress.line()
+    for line in window:
+        progress.line(f"  {line}")
     progress.line(f"\n  The page of this recovery is {PAGE.relative_to(ROOT)}: open it in a browser.")
+    progress.line("  The page of the lost window is lost-window.html in the same directory.")
     # A graceful stop takes seconds, and the data is deleted anyway.
     cluster.destroy()
 
@@ -231,7 +273,7 @@ def main(arguments: list[str]) -> int:
         return 130
     progress.line(
         "\nAll servers ran on the loopback interface and are stopped. "
-        "These files remain: the page with its record, .venv,\n"
+        "These files remain: the pages, the record, .venv,\n"
         f"the package caches of pip and uv, and the programs in {cache_directory()}."
     )
     return 0

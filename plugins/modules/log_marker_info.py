@@ -139,19 +139,6 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
-_BACKEND: dict[str, Any] = {
-    "name": {"type": "str", "required": True},
-    "type": {"type": "str", "choices": [*backends.TYPES], "required": True},
-    "url": {"type": "str", "required": True},
-    "query": {"type": "str", "default": ""},
-    "user": {"type": "str"},
-    "password": {"type": "str", "no_log": True},
-    "token": {"type": "str", "no_log": True},
-    "tenant": {"type": "str"},
-    "ca_cert": {"type": "path"},
-    "timeout": {"type": "float", "default": 10.0},
-}
-
 
 def main() -> None:
     """Entry point."""
@@ -159,7 +146,7 @@ def main() -> None:
         {
             # Ansible logs the module's options on the host, which would create a line with the marker.
             "marker": {"type": "str", "required": True, "no_log": True},
-            "backends": {"type": "list", "elements": "dict", "required": True, "options": _BACKEND},
+            "backends": {"type": "list", "elements": "dict", "required": True, "options": backends.BACKEND_SPEC},
             "wait": {"type": "float", "default": 30.0},
             "since": {"type": "float"},
             "required": {"type": "bool", "default": True},

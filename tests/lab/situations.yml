@@ -630,6 +630,29 @@ situations:
     series:
       'vault_canary_step_failed{vault="prod",step="login"}': [0, "1 1 1 1 1 1 0 0 0 0 0 0 ...", 0]
 
+  - alert: VaultAuditLogNotDelivered
+    fault: The canary finds its audit entry in no backend
+    near_miss: One backend has it
+    job: node
+    series:
+      'vault_canary_audit_delivered{vault="prod",backend="primary"}': [1, 0, 1]
+      'vault_canary_audit_delivered{vault="prod",backend="secondary"}': [1, 0, 0]
+
+  - alert: VaultAuditLogNotRedundant
+    fault: The canary finds its audit entry in only one backend
+    near_miss: Both backends have it
+    job: node
+    series:
+      'vault_canary_audit_delivered{vault="prod",backend="primary"}': [1, 1, 1]
+      'vault_canary_audit_delivered{vault="prod",backend="secondary"}': [1, 0, 1]
+
+  - alert: VaultAuditLogRaw
+    fault: The canary's audit entry has its token in clear text
+    near_miss: The entry has an HMAC
+    job: node
+    series:
+      'vault_canary_audit_log_raw{vault="prod",backend="primary"}': [0, 1, 0]
+
   - alert: VaultCanarySilent
     fault: The canary stops running
     near_miss: One run is skipped

@@ -13,6 +13,7 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from typing import Any, Optional
 
+from ..audit.delivery import check_delivery
 from ..errors import ConfigError, CustodesError
 from ..host import textfile
 from ..host.deadline import run_within
@@ -56,10 +57,16 @@ def render_metrics(report: Mapping[str, Any], steps: Iterable[str]) -> str:
     vault = {"vault": report["name"]}
     failed = [({**vault, "step": name}, name == report["failed_step"]) for name in steps]
     durations = [({**vault, "step": name}, seconds) for name, seconds in report["steps"].items()]
+    audit = {
+        key: [({**vault, "backend": name}, result[key]) for name, result in report.get("audit", {}).items()]
+        for key in ("found", "log_raw")
+    }
     families: list[textfile.Family] = [
         ("last_run_timestamp_seconds", "End time of the last run.", [(vault, time.time())]),
         ("step_failed", "Whether the last run failed in this step.", failed),
         ("step_duration_seconds", "Duration of a step in the last run, including retries.", durations),
+        ("audit_delivered", "Whether a log backend has a recent audit entry of the canary.", audit["found"]),
+        ("audit_log_raw", "Whether that entry has its token in clear text.", audit["log_raw"]),
     ]
     return textfile.render_gauges("vault_canary_", families)
 
@@ -97,6 +104,9 @@ class Run:
             "problem": None,
             "warnings": self._steps.warnings,
         }
+        previous = read_last_report(self._settings) if self._settings.audit_backends else {}
+        # The metrics keep the last result until the backends have responded.
+        report.update({"audit": previous["audit"]} if "audit" in previous else {})
         try:
             self._probe(report)
             # Write the metrics first, because the cleanup and the heartbeat must not delay the alert.
@@ -108,11 +118,26 @@ class Run:
                 self._clean_up()
         if has_result and (warning := heartbeat.ping(self._settings.heartbeat, success=not report["problem"])):
             report["warnings"].append(warning)
+        if self._settings.audit_backends and not self._stopped:
+            self._check_audit_log(report, previous.get("request_id"))
         try:
             write_json(os.path.join(self._settings.state_directory, "state.json"), report)
         except FileError as error:
             report["warnings"].append(str(error))
         return report
+
+    def _check_audit_log(self, report: dict[str, Any], previous_id: Optional[str]) -> None:
+        report["request_id"] = self._steps.request_id
+        # The entry of this run may still be on its way, so the first run has no result.
+        if report["problem"] or not (previous_id and report["request_id"]):
+            return
+        report["audit"] = check_delivery(self._settings.audit_backends, [previous_id, report["request_id"]])
+        report["warnings"] += [
+            f"{name} does not have the audit entry of the previous run. {result['problem']}".strip()
+            for name, result in report["audit"].items()
+            if not result["found"]
+        ]
+        self._write_metrics(report)
 
     def _probe(self, report: dict[str, Any]) -> None:
         deadline = self._monotonic() + RUN_SECONDS

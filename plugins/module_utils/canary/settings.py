@@ -6,11 +6,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..audit.sources import Source, build_sources
 from ..errors import ConfigError
 from ..notify import heartbeat
 from ..vault import auth
@@ -35,6 +36,7 @@ class Settings:
         read_path, write_path: KV secrets, as for ``vault kv get``.
         certificate_path: ``MOUNT/issue/ROLE`` of a PKI secrets engine.
         credential_path: path that returns a dynamic credential, as for ``vault read``.
+        audit_backends: the log backends that must receive the audit log.
     """
 
     connection: Connection
@@ -48,14 +50,15 @@ class Settings:
     certificate_path: str
     common_name: str
     credential_path: str
+    audit_backends: Sequence[Source] = ()
 
     @classmethod
     def from_config(cls, config: Mapping[str, Any]) -> Settings:
-        """Validate a configuration. Raises ConfigError or VaultConfigError."""
+        """Validate a configuration. Raises ConfigError, LogsError or VaultConfigError."""
         known = [option.name for option in fields(cls) if option.name != "connection"]
         if unknown := sorted(set(config) - set(known)):
             raise ConfigError(f"Unknown configuration option '{unknown[0]}'. Valid options: {', '.join(known)}.")
-        texts = {name: config.get(name) or "" for name in known if name not in ("vault", "heartbeat")}
+        texts = {name: config.get(name) or "" for name in known if name not in ("vault", "heartbeat", "audit_backends")}
         _check_texts(texts)
         heartbeat.validate(config.get("heartbeat"))
         vault = config.get("vault")
@@ -67,7 +70,11 @@ class Settings:
         # The canary retries by itself. The client would repeat a GET that has already created a lease.
         connection = replace(Connection.from_options(vault), retries=0, timeout=LATE_RESPONSE_SECONDS)
         texts["name"] = texts["name"] or urlsplit(connection.url).netloc
-        return cls(connection, vault, config.get("heartbeat"), **texts)
+        items = config.get("audit_backends") or []
+        is_list = isinstance(items, list) and all(isinstance(item, Mapping) for item in items)
+        if not is_list or any(one.is_file for one in build_sources(items)):
+            raise ConfigError("Configuration option 'audit_backends' must be a list of backends, without files.")
+        return cls(connection, vault, config.get("heartbeat"), **texts, audit_backends=build_sources(items))
 
 
 def _check_texts(texts: Mapping[str, Any]) -> None:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Callable, Mapping
 from typing import Any, Optional
@@ -13,6 +14,7 @@ from urllib.parse import quote
 from ..errors import CustodesError
 from ..host.untrusted import check_types
 from ..vault import auth
+from ..vault.audit import MARKER, MARKER_FIELD
 from ..vault.client import VaultClient
 from ..vault.errors import VaultApiError
 from .settings import MARK, Settings
@@ -31,11 +33,13 @@ class Steps:
     Attributes:
         leases: IDs of the leases that are not revoked yet.
         warnings: problems that do not fail the run.
+        request_id: ID of the request that has read the secret, as in the audit log.
     """
 
     def __init__(self, settings: Settings, client: VaultClient) -> None:
         self.leases: list[str] = []
         self.warnings: list[str] = []
+        self.request_id = ""
         self._settings, self._client = settings, client
         self._mounts: dict[str, bool] = {}
 
@@ -56,9 +60,10 @@ class Steps:
         auth.authenticate(self._client, self._settings.vault, {})
 
     def read(self) -> None:
-        """Read the secret."""
+        """Read the secret. The marker in the request shows a later review which device wrote an audit log."""
         path = self._settings.read_path
-        if not self._read_values(*self._locate(path)):
+        data_path, metadata_path = self._locate(path)
+        if not self._read_values(data_path, metadata_path, params={MARKER_FIELD: MARKER}):
             raise CanaryError(f"The secret {path} does not exist or is empty. Create it with any value.")
 
     def write(self) -> None:
@@ -143,20 +148,22 @@ class Steps:
         name = path[len(prefix) :]
         return (f"{prefix}data/{name}", f"{prefix}metadata/{name}") if self._mounts[prefix] else (path, None)
 
-    def _read_values(self, data_path: str, metadata_path: Optional[str]) -> Mapping[str, Any]:
-        data = self._get(data_path)
+    def _read_values(self, data_path: str, metadata_path: Optional[str], **options: Any) -> Mapping[str, Any]:
+        data = self._get(data_path, **options)
         if not metadata_path:
             return data
         check_types(data, {"data": dict})
         return data.get("data") or {}
 
-    def _get(self, path: str) -> Mapping[str, Any]:
+    def _get(self, path: str, **options: Any) -> Mapping[str, Any]:
         """Return the data of a path, or {} if the path does not exist."""
         try:
-            response = self._client.request("GET", path)
+            response = self._client.request("GET", path, **options)
         except VaultApiError as error:
             if error.status != 404 or error.errors:
                 raise
             return {}
-        check_types(response, {"data": dict})
+        check_types(response, {"data": dict, "request_id": str})
+        if options and re.fullmatch(r"[0-9a-f-]{36}", response.get("request_id") or ""):
+            self.request_id = response["request_id"]
         return response.get("data") or {}

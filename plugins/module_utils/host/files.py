@@ -19,7 +19,7 @@ from ..errors import CustodesError
 from .acl import remove_foreign_acl
 from .directories import Directory, PathName, RefusedPathError, open_directory
 from .input_files import open_input
-from .paths import open_for_reading, split
+from .paths import open_file, open_for_reading, open_private_directory, split
 from .untrusted import MAX_BYTES, load_json
 
 if TYPE_CHECKING:
@@ -132,6 +132,19 @@ def write_json(dest: Name, value: Mapping[str, Any]) -> None:
         raise FileError(f"Cannot write {dest}: the new content is invalid: {error}. The file is unchanged.") from error
     with new_file(dest) as file:
         file.write(data)
+
+
+def append_line(path: Path, line: str) -> None:
+    """Append a line to a private file, and sync it. Create the file and its directory if needed. Raises FileError."""
+    try:
+        with open_private_directory(path.parent, create=True):
+            handle = open_file(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, own=True)
+        with os.fdopen(handle, "a", encoding="utf-8") as file:
+            file.write(f"{line}\n")
+            file.flush()
+            os.fsync(handle)
+    except OSError as error:
+        raise FileError(f"Cannot write {path}: {explain(error)}. Use another directory.") from error
 
 
 def check_unused(dest: Path) -> None:

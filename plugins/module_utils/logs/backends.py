@@ -31,7 +31,7 @@ from ..host.deadline import TIMEOUTS_PER_REQUEST, finish_in_time
 from ..host.input_files import open_input
 from ..host.untrusted import DataError, check_types, check_value_count, load_json, read_response
 from ..redaction import Redactor
-from .errors import HttpError, LogsError
+from .errors import HttpError, LogsError, ResponseTooLargeError
 from .marker import is_marker_line
 from .search_queries import MAX_HITS, find_candidates
 
@@ -316,9 +316,22 @@ TYPES: Mapping[str, Callable[[Backend, str, float], bool]] = {
 - file: url is the file path.
 """
 
+BACKEND_SPEC: dict[str, Any] = {
+    "name": {"type": "str", "required": True},
+    "type": {"type": "str", "choices": [*TYPES], "required": True},
+    "url": {"type": "str", "required": True},
+    "query": {"type": "str", "default": ""},
+    "user": {"type": "str"},
+    "password": {"type": "str", "no_log": True},
+    "token": {"type": "str", "no_log": True},
+    "tenant": {"type": "str"},
+    "ca_cert": {"type": "path"},
+    "timeout": {"type": "float", "default": 10.0},
+}
+
 
 def call_api(backend: Backend, method: str, path: str, body: Any = None) -> Any:
-    """Send a request to Elasticsearch or OpenSearch, and return the parsed response. Raises LogsError."""
+    """Send a request to a backend, and return the parsed response. Raises LogsError."""
     try:
         return _fetch_json(backend, backend.url.rstrip("/") + path, body, method)
     except HttpError as error:
@@ -344,6 +357,8 @@ def _read_reason(error: urllib.error.HTTPError, backend: Backend) -> str:
 def _fetch_json(backend: Backend, address: str, body: Any = None, method: Optional[str] = None) -> Any:
     try:
         content = _fetch(backend, address, body, method)
+        if len(content) >= MAX_RESPONSE:
+            raise ResponseTooLargeError(f"{_describe_backend(backend)} returned more than {MAX_RESPONSE} bytes.")
         check_value_count(content)
         return load_json(content)
     except ValueError as error:

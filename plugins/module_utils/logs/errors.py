@@ -17,3 +17,7 @@ class HttpError(LogsError):
 
     status = 0
     reason = ""
+
+
+class ResponseTooLargeError(LogsError):
+    """A backend's response exceeds the size limit. A request for fewer lines may succeed."""

@@ -19,6 +19,10 @@ from .journal import Journal
 
 RECOVERED, FAILED = "recovered", "failed"
 RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
+LOST_WINDOW = (
+    "Access that was withdrawn after the snapshot is valid again. Next, run the playbook "
+    "custodes.security_dr.review_lost_window. See docs/runbooks/disasters/lost-window.md."
+)
 SNAPSHOT_FIELDS = ("path", "store", "taken_at", "index", "sha256", "size", "manifest", "restore_test")
 """Fields of the snapshot in the record."""
 
@@ -198,7 +202,7 @@ def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
     rows += [("ACTION REQUIRED", action) for action in actions]
     rows += [("Not checked", subject) for subject in record["postcheck"]["unchecked"]]
     if record["status"] == RECOVERED and snapshot["path"]:
-        rows.append(("Security", "Revocations and rekeys made after the snapshot are lost. Repeat them."))
+        rows.append(("Security", LOST_WINDOW))
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
     rows += [("Safety snapshot of another run", path) for path in list_other_safety_snapshots(record)]

@@ -20,8 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from ..errors import CustodesError
-from ..host.files import FileError, explain, new_file, read_own_json, write_json
-from ..host.paths import open_file, open_private_directory
+from ..host.files import append_line, new_file, read_own_json, write_json
 from ..restored.node import download, restored_node
 from ..restored.options import NODE_SPEC, NodeOptions
 from ..restored.workspace import workspace
@@ -87,21 +86,7 @@ class Job:
 
     def report(self, text: str) -> None:
         """Append a line to the progress file, because a module cannot print while it runs."""
-        self.append(PROGRESS, f"{_now()} {escape_line(text)}")
-
-    def append(self, name: str, line: str) -> None:
-        """Append a line to a file in the directory, and sync it. Raises FileError."""
-        try:
-            with open_private_directory(self.directory, create=True):
-                handle = open_file(self.directory / name, os.O_WRONLY | os.O_APPEND | os.O_CREAT, own=True)
-            with os.fdopen(handle, "a", encoding="utf-8") as file:
-                file.write(f"{line}\n")
-                file.flush()
-                os.fsync(handle)
-        except OSError as error:
-            raise FileError(
-                f"Cannot write {self.directory / name}: {explain(error)}. Use another directory."
-            ) from error
+        append_line(self.directory / PROGRESS, f"{_now()} {escape_line(text)}")
 
     def identify(self) -> dict[str, Any]:
         """Return the live cluster and the identity that this run has there."""
@@ -231,7 +216,7 @@ def run_restore(
             raise SecretsError(f"{snapshot.copy.entry.name} was replaced after the comparison. Nothing was changed.")
 
     def record(event: str, **facts: Any) -> None:
-        job.append(RECORD, json.dumps({"time": _now(), "event": event, **facts}))
+        append_line(job.directory / RECORD, json.dumps({"time": _now(), "event": event, **facts}))
 
     def keep_copy(path: str, content: Mapping[str, Any]) -> str:
         file = job.directory / f"replaced-{time.time_ns()}.vault"

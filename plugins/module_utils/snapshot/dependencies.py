@@ -10,11 +10,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any
 from urllib.parse import urlsplit
 
 from ..schema import MAX_ITEMS, sanitize
 from ..times import parse_time
+from ..vault.audit import MARKER
 from ..vault.errors import VaultError
 from ..vault.survey import Survey
 from .manifest import DEPENDENCIES
@@ -36,7 +38,7 @@ def read_dependencies(survey: Survey, passport: Mapping[str, Any], recovery_role
         recovery_role: path of the AppRole used to log in during a recovery, such as ``auth/approle/role/recovery``.
     """
     readers: dict[str, Callable[[], object]] = {
-        "audit_devices": lambda: [_describe_device(*item) for item in survey.read("sys/audit").items()],
+        "audit_devices": lambda: [_describe_device(survey, *item) for item in survey.read("sys/audit").items()],
         "plugins": lambda: _read_plugins(survey) if passport["plugins"] else [],
         "mounts": survey.mounts,
         "quotas": lambda: [survey.read(f"sys/quotas/rate-limit/{name}") for name in passport["quotas"]],
@@ -60,12 +62,15 @@ def read_dependencies(survey: Survey, passport: Mapping[str, Any], recovery_role
     return dict(sanitize(sections, DEPENDENCIES))
 
 
-def _describe_device(path: str, device: Mapping[str, Any]) -> dict[str, Any]:
+def _describe_device(survey: Survey, path: str, device: Mapping[str, Any]) -> dict[str, Any]:
     options = dict(device.get("options") or {})
     if options.get("uri"):
         # The rest of an HTTP device's URI may contain a secret.
         uri = urlsplit(options["uri"])
         options["address"] = f"{uri.hostname}:{uri.port or (443 if uri.scheme == 'https' else 80)}"
+    # The policy of an older installation does not allow this request.
+    with suppress(VaultError):
+        options["marker_hash"] = survey.write(f"sys/audit-hash/{path.rstrip('/')}", input=MARKER).get("hash")
     # `path` is the old name of the option file_path.
     return {"file_path": options.get("path"), **options, "path": path, "type": device["type"]}
 

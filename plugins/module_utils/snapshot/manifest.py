@@ -33,7 +33,9 @@ _MAX_DEPTH = 8
 """Maximum depth of nested values. It leaves room for future manifest formats."""
 
 DEPENDENCIES: Mapping[str, Any] = {
-    "audit_devices": [dict.fromkeys(("path", "type", "file_path", "mode", "address", "socket_type"), str)],
+    "audit_devices": [
+        dict.fromkeys(("path", "type", "file_path", "mode", "address", "socket_type", "marker_hash"), str)
+    ],
     "plugins": [dict.fromkeys(("type", "name", "version", "command", "sha256", "oci_image"), str)],
     "mounts": [dict.fromkeys(("path", "type", "uuid", "plugin_version", "running_sha256"), str)],
     "quotas": [{"name": str, "path": str, "rate": int, "interval": int, "block_interval": int}],

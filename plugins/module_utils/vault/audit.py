@@ -13,6 +13,9 @@ from .errors import VaultApiError, VaultConfigError
 SERVER_CONFIG = "sys/config/state/sanitized"
 """Path of a node's configuration, without secrets."""
 
+MARKER, MARKER_FIELD = "custodes-audit-marker", "audit_marker"
+"""A known value, and the parameter in which the canary sends it. Its HMAC identifies the salt of an audit device."""
+
 
 def file_device(client: VaultClient, path: str) -> Optional[str]:
     """Return the file that the audit device at this path writes to, or None if there is no such device.

@@ -44,3 +44,33 @@ groups:
             The canary{{ with or $labels.vault $labels.cluster }} of {{ . }}{{ end }} has stopped or has never
             reported. VaultRequestsFailing cannot detect a new failure without it.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-canary-silent.md
+
+      - alert: VaultAuditLogNotDelivered
+        expr: max by (cluster, vault) (vault_canary_audit_delivered) == 0
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: No log backend receives the audit log of {{ $labels.vault }}.
+          description: If the nodes are lost now, no record shows which access was withdrawn since the last snapshot.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-audit-log-not-delivered.md
+
+      - alert: VaultAuditLogNotRedundant
+        expr: sum by (cluster, vault) (max by (cluster, vault, backend) (vault_canary_audit_delivered)) == 1
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Only one log backend receives the audit log of {{ $labels.vault }}.
+          description: A review of the lost window repeats a withdrawal only if two backends or a node's own file have it.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-audit-log-not-redundant.md
+
+      - alert: VaultAuditLogRaw
+        expr: vault_canary_audit_log_raw == 1
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The audit log of {{ $labels.vault }} in {{ $labels.backend }} contains secrets in clear text.
+          description: An audit device has log_raw=true. Every reader of that backend can read tokens and secrets.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-audit-log-raw.md

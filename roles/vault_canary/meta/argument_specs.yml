@@ -46,6 +46,12 @@ argument_specs:
         description: Path that returns a dynamic credential, such as C(database/creds/custodes-canary). If empty, the step is skipped.
         type: str
         default: ""
+      vault_canary_audit_backends:
+        description: Log backends that must receive the audit log. See C(docs/guides/vault-lost-window.md).
+        type: list
+        elements: dict
+        no_log: true
+        default: []
       vault_canary_heartbeat:
         description: "Heartbeat to ping after each run, such as C({url_credential: canary-heartbeat}). See C(docs/guides/heartbeats.md)."
         type: dict

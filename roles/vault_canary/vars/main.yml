@@ -15,6 +15,7 @@ __vault_canary_config:
   certificate_path: "{{ vault_canary_certificate_path }}"
   common_name: "{{ vault_canary_common_name }}"
   credential_path: "{{ vault_canary_credential_path }}"
+  audit_backends: "{{ vault_canary_audit_backends }}"
   heartbeat: "{{ vault_canary_heartbeat }}"
   state_directory: "{{ __vault_canary_state_directory }}"
   metrics_file: "{{ (vault_canary_metrics_directory ~ '/vault_canary.prom') if vault_canary_metrics_directory | length > 0 else none }}"

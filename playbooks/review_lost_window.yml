@@ -1,0 +1,128 @@
+---
+# List what a recovery has lost, from the audit log, and withdraw the access that is valid again.
+#
+#   ansible-playbook custodes.security_dr.review_lost_window -e @lost-window.yml --ask-vault-pass
+#
+# Without vault_lost_window_until, or with --check, the playbook changes nothing. See docs/guides/vault-lost-window.md.
+#
+# vault_lost_window_sources  Files and backends with the audit log, such as [{name: nodes, type: audit_file, url: /root/audit-logs}].
+# vault_lost_window_vault  Connection and login options for the restored cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
+# vault_lost_window_recovery  Record of the recovery, or its directory. Defaults to vault_recovery_directory, or to ./vault-recovery.
+# vault_lost_window_start, vault_lost_window_end  Times of the snapshot and of the recovery. With both, the playbook needs no record.
+# vault_lost_window_until  Repeat only the withdrawals before this time, because later ones may be an intruder's. Set "end" if there was no intruder.
+# vault_lost_window_exclude_actors  Do not repeat the withdrawals of these display names, entity IDs, roles or IP addresses.
+# vault_lost_window_options  Further options of the module vault_lost_window_review: protect, overlap, look_back_days, max_requests_per_second.
+# vault_lost_window_directory  Directory for the record and its page. Default: ./vault-lost-window.
+# vault_lost_window_confirm  Answer to the question, for a run without a terminal.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_any_host_in: [localhost]
+
+- name: Review the lost window
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  vars:
+    __vault_lost_window_directory: "{{ vault_lost_window_directory | default('vault-lost-window') | custodes.security_dr.controller_path }}"
+    __vault_lost_window_options: "{{ vault_lost_window_options | default({}) }}"
+    __vault_lost_window_recovery: >-
+      {{ vault_lost_window_recovery | default(vault_recovery_directory) | default('vault-recovery') | custodes.security_dr.controller_path }}
+    __vault_lost_window_has_times: >-
+      {{ vault_lost_window_start is defined and vault_lost_window_end is defined and vault_lost_window_recovery is not defined }}
+    __vault_lost_window_confirmation: "{{ vault_lost_window_confirm | default(__vault_lost_window_prompt.user_input) | default('') | string }}"
+    __vault_lost_window_page: "{{ __vault_lost_window_directory }}/lost-window.html"
+  module_defaults:
+    group/custodes.security_dr.vault: "{{ vault_lost_window_vault | default({}) }}"
+  tasks:
+    - name: Fail if an option is unknown
+      ansible.builtin.fail:
+        msg: "Cannot review: vault_lost_window_options accepts only {{ known | join(', ') }}. Nothing was changed."
+      vars:
+        known: [protect, overlap, look_back_days, max_requests_per_second]
+      when: __vault_lost_window_options | difference(known) | length > 0
+
+    - name: Show where to follow the progress
+      ansible.builtin.debug:
+        msg: "The next step reads the audit log. To follow it: tail -F {{ __vault_lost_window_directory }}/progress.txt"
+
+    - name: Compare the audit log with the restored cluster
+      custodes.security_dr.vault_lost_window_review:
+        sources: "{{ vault_lost_window_sources | default([]) }}"
+        recovery: "{{ omit if __vault_lost_window_has_times else __vault_lost_window_recovery }}"
+        start: "{{ vault_lost_window_start | default(omit) }}"
+        end: "{{ vault_lost_window_end | default(omit) }}"
+        until: "{{ vault_lost_window_until | default(omit) }}"
+        exclude_actors: "{{ vault_lost_window_exclude_actors | default([]) }}"
+        protect: "{{ __vault_lost_window_options.protect | default(omit) }}"
+        overlap: "{{ __vault_lost_window_options.overlap | default(omit) }}"
+        look_back_days: "{{ __vault_lost_window_options.look_back_days | default(omit) }}"
+        max_requests_per_second: "{{ __vault_lost_window_options.max_requests_per_second | default(omit) }}"
+        directory: "{{ __vault_lost_window_directory }}"
+      register: __vault_lost_window_review
+
+    - name: Write the review as a page
+      custodes.security_dr.safe_file:
+        path: "{{ __vault_lost_window_page }}"
+        content: "{{ __vault_lost_window_review | custodes.security_dr.lost_window_page | b64encode }}"
+        mode: "0600"
+      check_mode: false
+      changed_when: false
+      no_log: true
+
+    - name: Show the review
+      ansible.builtin.debug:
+        msg: "{{ __vault_lost_window_review.summary + [page] + ([hint] if is_waiting else []) }}"
+      vars:
+        page: "The work list with its commands is {{ __vault_lost_window_page }}."
+        is_waiting: "{{ __vault_lost_window_review.counts.planned > 0 and vault_lost_window_until is not defined }}"
+        hint: >-
+          THE PLANNED ACCESS IS STILL VALID. To withdraw it, run this again with -e vault_lost_window_until=end.
+          After an intrusion, replace end with a time before the intrusion.
+
+    - name: Withdraw the access again
+      when: not ansible_check_mode and vault_lost_window_until is defined and __vault_lost_window_review.counts.planned > 0
+      block:
+        - name: Ask for a confirmation
+          ansible.builtin.pause:
+            prompt: >-
+              Objects to withdraw in the cluster {{ __vault_lost_window_review.record.cluster.name }}: {{ __vault_lost_window_review.counts.planned }}.
+              This cannot be undone. To continue, type the number and the name of the cluster, separated by a space
+          register: __vault_lost_window_prompt
+          when: vault_lost_window_confirm is not defined
+
+        - name: Fail if the confirmation is wrong
+          ansible.builtin.fail:
+            msg: "The confirmation is not '{{ expected }}'. Nothing was changed. Without a terminal, set vault_lost_window_confirm to that text."
+          vars:
+            expected: "{{ __vault_lost_window_review.counts.planned }} {{ __vault_lost_window_review.record.cluster.name }}"
+          when: __vault_lost_window_confirmation | split != expected | split
+
+        - name: Withdraw the planned access, and verify the result
+          custodes.security_dr.vault_lost_window_repair:
+            review_id: "{{ __vault_lost_window_review.record.review_id }}"
+            confirm: "{{ __vault_lost_window_confirmation }}"
+            max_requests_per_second: "{{ __vault_lost_window_options.max_requests_per_second | default(omit) }}"
+            directory: "{{ __vault_lost_window_directory }}"
+          register: __vault_lost_window_repair
+
+        - name: Show the result and the open withdrawals
+          ansible.builtin.debug:
+            msg: "{{ __vault_lost_window_repair.summary }}"
+
+      always:
+        - name: Update the page
+          custodes.security_dr.safe_file:
+            path: "{{ __vault_lost_window_page }}"
+            content: "{{ __vault_lost_window_repair | custodes.security_dr.lost_window_page | b64encode }}"
+            mode: "0600"
+          changed_when: false
+          no_log: true
+          when: __vault_lost_window_repair.record is defined

@@ -1,0 +1,61 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Render the review of a lost window as an HTML page."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.audit import kinds
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import duration
+from ansible_collections.custodes.security_dr.plugins.module_utils.report import page
+
+DOCUMENTATION = r"""
+name: lost_window_page
+short_description: Render the review of a lost window as an HTML page
+version_added: 1.0.0
+description:
+  - The page loads no other file, and contains no secret value.
+author: the custodes.security_dr authors (@custodes)
+options:
+  _input:
+    description: Result of M(custodes.security_dr.vault_lost_window_review) or
+      M(custodes.security_dr.vault_lost_window_repair).
+    type: dict
+    required: true
+"""
+
+EXAMPLES = r"""
+- name: Write the page
+  ansible.builtin.copy:
+    content: "{{ review | custodes.security_dr.lost_window_page }}"
+    dest: lost-window.html
+    mode: "0600"
+"""
+
+RETURN = r"""
+_value:
+  description: The page.
+  type: str
+"""
+
+
+def lost_window_page(result: Mapping[str, Any]) -> str:
+    """Return the page."""
+    template, record = (
+        page.Page(Path(kinds.__file__).with_name("lost_window.html.j2"), duration=duration),
+        result["record"],
+    )
+    values = {"record": record, "counts": result["counts"], "urgent": (kinds.KEY_ROTATED, kinds.KEY_USED)}
+    return template.render(f"The lost window of {record['cluster']['name']}", **values)
+
+
+class FilterModule:
+    """Register the filter."""
+
+    def filters(self) -> dict[str, Callable[[Mapping[str, Any]], str]]:
+        """Return the filter by its name."""
+        return {"lost_window_page": lost_window_page}

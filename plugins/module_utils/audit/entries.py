@@ -1,0 +1,169 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find audit entries in log lines, and read their fields.
+
+An entry of a device with ``log_raw`` contains live tokens and secrets. A value that could be one is read only with
+`get_digest`. Sources: Vault's documentation of the audit log schema, and the logs of Vault 1.21 and OpenBao 2.6.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import re
+from collections.abc import Iterator, Mapping
+from datetime import datetime
+from functools import lru_cache
+from typing import Any, NamedTuple, Optional, Union
+
+from ..logs.search_queries import MESSAGE_FIELDS
+
+HMAC = re.compile(r"hmac-sha256:[0-9a-f]{64}")
+MAX_TEXT = 1024
+"""Maximum number of characters of a path or a name."""
+
+_TIME = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(\.\d{1,9})?(Z|[+-]\d\d:\d\d)", re.ASCII)
+_TOKEN = re.compile(r"hv[sbr]\.[\w-]{20,}|\b[sbr]\.[A-Za-z0-9]{24,}")
+_ENTRY_START = re.compile(r'\{"(?:auth|time|request|error)":')
+_DIGEST_KEY = os.urandom(32)
+_DECODER = json.JSONDecoder(strict=False)
+_EMPTY: Mapping[str, Any] = {}
+
+
+class Entry(NamedTuple):
+    """One request or response. The mappings are untrusted, and must not be stored.
+
+    Attributes:
+        time: Unix time on the node that wrote the entry.
+        envelope: the log shipper's record around the entry. Empty for a line as Vault wrote it.
+    """
+
+    id: str
+    time: float
+    is_response: bool
+    has_failed: bool
+    auth: Mapping[str, Any]
+    request: Mapping[str, Any]
+    response: Mapping[str, Any]
+    envelope: Mapping[str, Any]
+
+
+class CutLineError(ValueError):
+    """A line contains a part of an audit entry."""
+
+
+def get_object(parent: Mapping[str, Any], name: str) -> Mapping[str, Any]:
+    """Return a field that is an object, or an empty mapping."""
+    value = parent.get(name)
+    return value if isinstance(value, dict) else _EMPTY
+
+
+def get_text(parent: Mapping[str, Any], name: str) -> str:
+    """Return a field that is never secret, as printable text of a limited length. Empty if it is not a string."""
+    value = parent.get(name)
+    if not isinstance(value, str):
+        return ""
+    # A user can paste a token into a path.
+    text = (_TOKEN.sub("********", value) if "." in value else value)[:MAX_TEXT]
+    return text if text.isprintable() else ascii(text)[1:-1]
+
+
+def get_digest(parent: Mapping[str, Any], name: str) -> str:
+    """Return the HMAC in a field, or the `digest` of a value in clear text. Empty if it is missing or redacted."""
+    value = parent.get(name)
+    if not isinstance(value, str) or not value or "REDACTED" in value:
+        return ""
+    return value if HMAC.fullmatch(value) else digest(value)
+
+
+def digest(value: str) -> str:
+    """Return a keyed hash that replaces a value in clear text. It can be compared only within this process."""
+    return "clear:" + hashlib.blake2b(value.encode(errors="replace"), key=_DIGEST_KEY, digest_size=16).hexdigest()
+
+
+def parse_exact_time(text: object) -> float:
+    """Return the Unix time of an RFC 3339 timestamp with its fraction of a second, or 0 if it is invalid."""
+    match = _TIME.fullmatch(text) if isinstance(text, str) else None
+    return _parse_seconds(match[1], match[3]) + float(match[2] or 0) if match else 0
+
+
+@lru_cache(maxsize=256)
+def _parse_seconds(seconds: str, zone: str) -> float:
+    try:
+        return datetime.fromisoformat(seconds + zone.replace("Z", "+00:00")).timestamp()
+    except (ValueError, OverflowError):
+        return 0
+
+
+def parse_entry(record: Union[str, Mapping[str, Any]]) -> Optional[Entry]:
+    """Return the audit entry in a line or in a backend's document. None if it is another log line.
+
+    The entry can follow a prefix, or be the message of a log shipper's record.
+
+    Raises:
+        CutLineError: the line contains an incomplete entry.
+    """
+    document = _decode(record) if isinstance(record, str) else record
+    envelope = _EMPTY
+    if not isinstance(document.get("request"), dict):
+        envelope = document
+        document = _decode(next((text for name in MESSAGE_FIELDS if isinstance(text := envelope.get(name), str)), ""))
+    request, kind = get_object(document, "request"), document.get("type")
+    if kind not in ("request", "response") or not (request_id := get_text(request, "id")):
+        return None
+    if (time := parse_exact_time(document.get("time"))) < 1:
+        raise CutLineError
+    response = get_object(document, "response")
+    data = get_object(response, "data")
+    status = data.get("http_status_code")
+    has_failed = bool(document.get("error")) or ("error" in data and len(data) < 3)
+    has_failed = has_failed or (isinstance(status, int) and status >= 400)
+    auth = get_object(document, "auth")
+    return Entry(request_id, time, kind == "response", has_failed, auth, request, response, envelope)
+
+
+def _decode(line: str) -> Mapping[str, Any]:
+    # Every message of a shipper has this word too. The lines of other programs are skipped without parsing.
+    if "operation" not in line and "hmac-sha256" not in line:
+        return _EMPTY
+    for start in _find_starts(line):
+        try:
+            # load_json is several times slower. The caller reads only a few fields, by their types.
+            document = _DECODER.raw_decode(line, start)[0]
+        except (ValueError, RecursionError):
+            continue
+        if isinstance(document, dict):
+            return document
+    if _ENTRY_START.search(line) or "hmac-sha256" in line:
+        raise CutLineError
+    return _EMPTY
+
+
+def _find_starts(line: str) -> Iterator[int]:
+    if (first := line.find("{")) >= 0:
+        yield first
+        # After a crash, the next entry continues the cut line.
+        if starts := [match.start() for match in _ENTRY_START.finditer(line, first + 1)]:
+            yield from starts[:4]
+
+
+def list_pairs(entry: Entry) -> Iterator[tuple[str, str]]:
+    """Yield the digests of each token or secret ID that the entry shows together with its accessor."""
+    request, response = entry.request, entry.response
+    token = get_digest(request, "client_token")
+    pairs = [(token, get_digest(request, "client_token_accessor"))]
+    if response and not entry.has_failed:
+        sent, data = get_object(request, "data"), get_object(response, "data")
+        # If a login carries an old token, OpenBao logs that token with the new accessor.
+        if (auth := get_object(response, "auth")) and (issued := get_digest(auth, "client_token")) != token:
+            pairs.append((issued, get_digest(auth, "accessor")))
+        mount_type = request.get("mount_type")
+        # A KV secret can have fields with these names.
+        if mount_type in ("token", "ns_token") and "token" in sent:
+            pairs.append((get_digest(sent, "token"), get_digest(data, "accessor")))
+        if mount_type == "approle" or request.get("path") == "sys/wrapping/unwrap":
+            secret_id = get_digest(data, "secret_id") or get_digest(sent, "secret_id")
+            pairs.append((secret_id, get_digest(data, "secret_id_accessor")))
+    return (pair for pair in pairs if pair[0] and pair[1])

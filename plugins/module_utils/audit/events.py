@@ -1,0 +1,121 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reduce an audit entry to an event. The fields of `Event` are the allow-list: nothing else leaves the entry."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, NamedTuple, Optional
+
+from . import kinds
+from .cluster import RestoredCluster
+from .entries import Entry, get_digest, get_object, get_text
+
+BY_VALUE, ORPHANING, RENAMED = "by value", "orphaning", "renamed"
+"""Values of `Event.mode`."""
+
+
+class Event(NamedTuple):
+    """A request that changes the cluster, or its response.
+
+    Attributes:
+        no_change: the request has failed, or had no lasting effect.
+        namespace: the path of the namespace, with a final slash. Empty for the root namespace.
+        mount, path: the path of the mount including the namespace, and the path below the mount.
+        actor, entity, role, address: the client's display name, entity ID, role or user name, and IP address.
+        subject: the digest of the accessor, serial number or entity that the request concerns, or a lease ID.
+        mode: BY_VALUE if the subject is the digest of a token or a secret ID instead of its accessor.
+        version: the version of a KV secret or a transit key, or 0.
+    """
+
+    id: str
+    time: float
+    is_response: bool
+    no_change: bool
+    kind: str
+    operation: str
+    namespace: str
+    mount: str
+    path: str
+    mount_accessor: str
+    actor: str
+    entity: str
+    role: str
+    address: str
+    subject: str
+    mode: str
+    version: int
+
+
+def to_event(entry: Entry, cluster: RestoredCluster) -> Optional[Event]:
+    """Return the event, or None if the request changes nothing."""
+    request, response = entry.request, entry.response
+    operation, path = get_text(request, "operation"), get_text(request, "path")
+    lease = get_text(get_object(response, "secret"), "lease_id")
+    if operation in ("list", "read") and not (lease or "creds/" in path or path.endswith(("snapshot", "callback"))):
+        return None
+    namespace = get_text(get_object(request, "namespace"), "path")
+    accessor, mount = get_text(request, "mount_accessor"), get_text(request, "mount_point")
+    if not path.startswith(mount or "/"):
+        path = namespace + path
+    # Old versions log no mount.
+    mount = mount if mount and path.startswith(mount) else cluster.find_mount(path)
+    known = cluster.mounts.get(mount)
+    is_same = known and accessor in ("", known.accessor)
+    mount_type = (known.type if known and is_same else get_text(request, "mount_type")).removeprefix("ns_")
+    path, is_auth = path[len(mount) :], mount.startswith(f"{namespace}auth/")
+    kind = kinds.classify(mount_type, operation, path, is_auth=is_auth)
+    if lease and kind in (None, "other write") and mount_type not in ("kv", "kv1", "system"):
+        kind = kinds.LEASE_CREATED
+    if kind is None:
+        return None
+    sent, data, issued = get_object(request, "data"), get_object(response, "data"), get_object(response, "auth")
+    if kind == kinds.ENTITY_WRITTEN and "disabled" in sent:
+        states = {True: kinds.ENTITY_DISABLED, False: kinds.ENTITY_ENABLED, None: kinds.ENTITY_SWITCHED}
+        kind = states[cluster.read_flag(sent, "disabled")]
+    subject, mode = (lease, "") if kind == kinds.LEASE_CREATED else _read_subject(kind, path, entry)
+    version = _read_version(data) if mount_type in ("kv", "transit") else 0
+    no_change = entry.has_failed or issued.get("token_type") == "batch"
+    no_change = no_change or "No token found" in str(response.get("warnings"))
+    auth = issued if kind == kinds.LOGIN and issued else entry.auth
+    metadata = get_object(auth, "metadata")
+    role = get_text(metadata, "role_name") or get_text(metadata, "role") or get_text(metadata, "username")
+    return Event(
+        entry.id, entry.time, entry.is_response, no_change, kind, operation, namespace, mount, path, accessor,
+        get_text(auth, "display_name"), get_text(auth, "entity_id"), role, get_text(request, "remote_address"),
+        subject, mode, version,
+    )  # fmt: skip
+
+
+def _read_version(data: Mapping[str, Any]) -> int:
+    batch = data.get("batch_results")
+    data = batch[0] if isinstance(batch, list) and batch and isinstance(batch[0], dict) else data
+    version = data.get("version") or data.get("latest_version") or data.get("key_version")
+    return version if isinstance(version, int) and 0 < version < 2**31 else 0
+
+
+def _read_subject(kind: str, path: str, entry: Entry) -> tuple[str, str]:
+    request, response = entry.request, entry.response
+    sent, data = get_object(request, "data"), get_object(response, "data")
+    if kind.startswith("entity "):
+        name = path.partition("/")[2]
+        subject = name.lower() if "/" in name else get_digest(sent, "id") or get_digest(sent, "name")
+        return subject, RENAMED if "name" in sent and ("id" in sent or name.startswith("id/")) else ""
+    if kind in (kinds.TOKEN_REVOKED, kinds.TOKEN_UNWRAPPED):
+        if path == "revoke-accessor":
+            return get_digest(sent, "accessor"), ""
+        if path == "revoke-self" or (kind == kinds.TOKEN_UNWRAPPED and "token" not in sent):
+            return get_digest(request, "client_token_accessor"), ""
+        return get_digest(sent, "token"), ORPHANING if path == "revoke-orphan" else BY_VALUE
+    if kind == kinds.SECRET_ID_DESTROYED and "/secret-id/destroy" in path:
+        return get_digest(sent, "secret_id"), BY_VALUE
+    subjects = {
+        kinds.SECRET_ID_DESTROYED: (sent, "secret_id_accessor"),
+        kinds.SECRET_ID_CREATED: (data, "secret_id_accessor"),
+        kinds.CERTIFICATE_REVOKED: (sent, "serial_number" if sent.get("serial_number") else "certificate"),
+        kinds.CERTIFICATE_ISSUED: (data, "serial_number"),
+        kinds.LOGIN: (get_object(response, "auth"), "accessor"),
+        kinds.TOKEN_CREATED: (get_object(response, "auth"), "accessor"),
+    }
+    return get_digest(*subjects[kind]) if kind in subjects else "", ""

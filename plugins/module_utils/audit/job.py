@@ -1,0 +1,229 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Review the lost window of a recovery, and withdraw access again after the operator's confirmation.
+
+The plan is a file, because Ansible would mask and escape parts of a module's result.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sqlite3
+import time
+from collections.abc import Callable, Mapping
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Any, Optional
+
+from ..errors import CustodesError
+from ..host.files import append_line, new_file, read_json, read_own_json, write_json
+from ..host.untrusted import DataError, check_types
+from ..snapshot.manifest import known_dependencies, taken_by
+from ..text import escape_line
+from ..vault.client import VaultClient
+from . import access, summary
+from .changes import Timeline, Trust, write_changes
+from .cluster import REFUSED, RestoredCluster
+from .entries import parse_exact_time
+from .errors import AuditError
+from .scan import Scan, Window, describe_coverage, format_time
+from .sources import DAY, build_sources
+from .spool import Spool
+from .withdrawals import PLANNED, Withdrawals
+
+RECORD, CHANGES, PROGRESS, REPAIRS = "lost-window.json", "changes.jsonl", "progress.txt", "repairs.jsonl"
+WITHDRAWN, FAILED = "withdrawn again", "failed"
+MAX_DAYS = 400
+JOB_SPEC: dict[str, dict[str, Any]] = {
+    "directory": {"type": "path", "required": True},
+    "max_requests_per_second": {"type": "float", "default": 500.0},
+}
+
+_RECOVERY = {"started_at": str, "cluster_id": str, "snapshot": {"taken_at": str, "manifest": dict}}
+
+
+def _read_recovery(path: Optional[str]) -> dict[str, Any]:
+    """Return the record in a file, or the record of the newest completed restore in a directory."""
+    if not path:
+        return {}
+    is_directory = os.path.isdir(path)
+    for file in sorted(Path(path).glob("recovery-*.json"), reverse=True) if is_directory else [Path(path)]:
+        with suppress(FileNotFoundError, DataError):
+            check_types(record := read_json(file), _RECOVERY)
+            if record.get("restore") == "done" or record.get("status") == "recovered":
+                return {**record, "file": str(file)}
+    raise AuditError(
+        f"Cannot review the lost window: {path} has no record of a recovery that restored a snapshot. Nothing was "
+        "changed. Set the recovery to a file recovery-TIME.json, or set the start and the end of the window."
+    )
+
+
+def _parse_option(name: str, value: object) -> float:
+    if (result := parse_exact_time(str(value).replace(" ", "T"))) < 1:
+        raise AuditError(
+            f"Cannot review the lost window: its {name} is {value!r:.40}, not a time such as 2026-11-24T14:00:00Z. "
+            "Nothing was changed."
+        )
+    return result
+
+
+def _build_window(options: Mapping[str, Any], recovery: Mapping[str, Any]) -> Window:
+    start = _parse_option("start", options["start"] or (recovery.get("snapshot") or {}).get("taken_at"))
+    end = _parse_option("end", options["end"] or recovery.get("started_at"))
+    if not 0 <= end - start <= MAX_DAYS * DAY or not 0 <= options["overlap"] <= DAY:
+        raise AuditError(
+            f"Cannot review {format_time(start)} to {format_time(end)}: the end must be up to {MAX_DAYS} days after "
+            "the start, and the overlap up to one day. Nothing was changed. Set the start and the end of the window."
+        )
+    return Window(start, end, options["overlap"])
+
+
+def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
+    """Write RECORD and CHANGES, and return the result of vault_lost_window_review. Raises CustodesError."""
+    directory, sources = Path(options["directory"]), build_sources(options["sources"])
+    recovery = _read_recovery(options["recovery"])
+    window = _build_window(options, recovery)
+    until = window.end if options["until"] == "end" else options["until"] and _parse_option("until", options["until"])
+    trust = Trust(until or None, options["exclude_actors"])
+    cluster = RestoredCluster(client, max(options["max_requests_per_second"], 0))
+    if (expected := recovery.get("cluster_id")) and (cluster.identity["id"] or expected) != expected:
+        raise AuditError(
+            f"{recovery['file']} is the record of the cluster {expected}, but {client.connection.url} is the cluster "
+            f"{cluster.identity['id']}. Nothing was changed. Check the address and the record."
+        )
+    dependencies = known_dependencies((recovery.get("snapshot") or {}).get("manifest") or {})
+    cluster.load({device["path"]: device["marker_hash"] for device in dependencies["audit_devices"]})
+    protected = [*options["protect"], *filter(None, dependencies["recovery_login"]["role"].split("/")[-1:])]
+
+    def report(text: str) -> None:
+        append_line(directory / PROGRESS, f"{format_time(time.time())} {escape_line(text)}")
+
+    report(f"Reviewing {format_time(window.start)} to {format_time(window.end)}.")
+    try:
+        with closing(Spool()) as spool, new_file(directory / CHANGES) as file:
+            scan = Scan(cluster, window, spool, report)
+            for source in sources:
+                scan.read(source)
+            spool.finish()
+            report("Sorting the changes.")
+            timeline = Timeline(scan)
+            changes = write_changes(scan, timeline, trust, file)
+            withdrawals = Withdrawals(scan, timeline, trust, protected).find(options["look_back_days"])
+    except (sqlite3.Error, OSError) as error:
+        raise AuditError(
+            f"Cannot store the changes: {error}. Nothing was changed. Check the free space in {directory} and "
+            "in /var/tmp. The variable SQLITE_TMPDIR replaces /var/tmp."
+        ) from error
+    record = {
+        "format": 1,
+        "review_id": os.urandom(8).hex(),
+        "reviewed_at": format_time(time.time()),
+        "operator": {**taken_by(), "display_name": cluster.own_token.get("display_name")},
+        "cluster": cluster.identity,
+        "recovery": recovery.get("file"),
+        "window": {
+            "start": format_time(window.start),
+            "end": format_time(window.end),
+            "seconds": round(window.end - window.start, 3),
+            "minutes": len(window.minutes),
+        },
+        "until": trust.until and format_time(trust.until),
+        "exclude_actors": list(trust.excluded),
+        "coverage": describe_coverage(window, {minute for one in scan.coverage for minute in one.minutes}),
+        "sources": [one.describe(window) for one in scan.coverage],
+        "devices": cluster.devices,
+        "foreign_changes": timeline.foreign,
+        "problems": list(cluster.problems),
+        "changes": changes,
+        **withdrawals,
+    }
+    record["limits"] = list(summary.list_limits(record))
+    write_json(directory / RECORD, record)
+    report("The review is complete.")
+    counts = summary.count_withdrawals(record)
+    return {"changed": False, "record": record, "counts": counts, "summary": summary.summarize(record)}
+
+
+def repair(client: VaultClient, options: Mapping[str, Any], *, check_mode: bool) -> dict[str, Any]:
+    """Withdraw the planned access of a review, and return the result of vault_lost_window_repair.
+
+    Raises:
+        CustodesError: nothing was changed. If single objects fail, the result has ``failed`` instead.
+    """
+    directory = Path(options["directory"])
+    cluster = RestoredCluster(client, max(options["max_requests_per_second"], 0))
+    record, rows = _load_plan(directory / RECORD, options, cluster)
+    if check_mode:
+        return {"changed": bool(rows), "record": record, "counts": summary.count_withdrawals(record), "summary": []}
+    changed: list[access.Target] = []
+
+    def log(step: str, target: access.Target) -> None:
+        facts = {"time": format_time(time.time()), "review_id": record["review_id"], **taken_by(), "step": step}
+        append_line(directory / REPAIRS, json.dumps({**facts, **target._asdict()}))
+
+    def withdraw(target: access.Target) -> None:
+        if access.read_labels(cluster, target) is not None:
+            log("withdrawing", target)
+            changed.append(target)
+            cluster.write(*target.request)
+
+    def verify(target: access.Target) -> None:
+        if target.type == access.CERTIFICATE and target in changed and target.scope not in rebuilt:
+            access.rebuild_crl(cluster, target.scope)
+            rebuilt.add(target.scope)
+        if access.read_labels(cluster, target) is not None:
+            reason = "it is not on the CRL. It may have expired, or the CRL is disabled"
+            raise AuditError(reason if target.type == access.CERTIFICATE else "it is still valid")
+        log(WITHDRAWN, target)
+
+    rebuilt: set[str] = set()
+    for row in rows:
+        row.update(status=PLANNED, reason="")
+    if _apply(withdraw, rows, PLANNED):
+        _apply(verify, rows, WITHDRAWN)
+    write_json(directory / RECORD, record)
+    counts, lines = summary.count_withdrawals(record), list(summary.format_withdrawals(record))
+    if rebuilt:
+        lines.append(f"The CRL numbers of {', '.join(sorted(rebuilt))} may be lower than before. Clear the CRL caches.")
+    result = {"changed": bool(changed), "record": record, "counts": counts, "summary": lines}
+    if failed := [f"{row['type']} {row['name']}: {row['reason']}" for row in rows if row["status"] == FAILED]:
+        message = (
+            f"Cannot withdraw all access. {lines[0]}. {'; '.join(failed[:10])}. Fix the cause, and run this again."
+        )
+        result.update(failed=True, msg=message, error_type=AuditError.__name__)
+    return result
+
+
+def _apply(step: Callable[[access.Target], None], rows: list[dict[str, Any]], status: str) -> bool:
+    """Run a step for each row that has not failed. Return False if an error concerns more than one row."""
+    for row in (row for row in rows if row["status"] != FAILED):
+        try:
+            step(access.Target(row["type"], row["scope"], row["name"]))
+            row["status"] = status
+        except CustodesError as error:
+            row.update(status=FAILED, reason=str(error).rstrip("."))
+            if not isinstance(error, (AuditError, *REFUSED)):
+                return False
+    return True
+
+
+def _load_plan(
+    path: Path, options: Mapping[str, Any], cluster: RestoredCluster
+) -> tuple[dict[str, Any], list[dict[str, Any]]]:
+    record: dict[str, Any] = {}
+    with suppress(FileNotFoundError):
+        record = read_own_json(path)
+    if record.get("review_id") != options["review_id"]:
+        raise AuditError(f"{path} is missing, or another review has replaced it. Nothing was changed. Review again.")
+    if record["cluster"] != cluster.identity:
+        raise AuditError(f"The review is for {record['cluster']}, not for {cluster.identity}. Nothing was changed.")
+    if not record["until"]:
+        raise AuditError("Cannot repair: the review has no time in until. Nothing was changed. Review again with one.")
+    rows = [row for row in record["withdrawals"] if row["status"] in (PLANNED, WITHDRAWN, FAILED)]
+    if " ".join(options["confirm"].split()) != (expected := f"{len(rows)} {cluster.identity['name']}"):
+        raise AuditError(f"The confirmation is not '{expected}'. Nothing was changed.")
+    if any(row["name"] in (cluster.own_token.get("accessor"), cluster.own_token.get("entity_id")) for row in rows):
+        raise AuditError("The plan withdraws this run's own login. Nothing was changed. Review again with this login.")
+    return record, rows

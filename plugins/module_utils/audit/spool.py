@@ -1,0 +1,138 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Sort and join the events on disk, so that memory does not depend on the size of the log.
+
+The SQLite database has no file name, and disappears with the process.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
+from typing import Any, NamedTuple
+
+from .events import Event
+
+NODE_FILE = 1 << 40
+"""In a set of witnesses, which has one bit for each source, this bit marks a line from a node's own audit file."""
+
+_COLUMNS = ", ".join(Event._fields)
+_BATCH = 5000
+
+
+def is_confirmed(witnesses: int) -> bool:
+    """Return whether the witnesses include a node's own file, or two sources."""
+    return bool(witnesses & NODE_FILE or witnesses & (witnesses - 1))
+
+
+class Change(NamedTuple):
+    """One request that has changed the cluster, or may have.
+
+    Attributes:
+        copies: each distinct form of its event, with its witnesses. Every audit device has its own HMACs. The copy
+            with the best witnesses is first.
+        requested_at: the Unix time before Vault processed the request.
+    """
+
+    copies: list[tuple[Event, int]]
+    requested_at: float
+
+    @property
+    def event(self) -> Event:
+        """The copy with the best witnesses. It is a request if no source has the response."""
+        return self.copies[0][0]
+
+    @property
+    def witnesses(self) -> int:
+        """The witnesses of all copies that name the same actor."""
+        return unite(mask for copy, mask in self.copies if copy[10:14] == self.event[10:14])
+
+
+def unite(masks: Iterable[int]) -> int:
+    """Return the union of sets of witnesses."""
+    result = 0
+    for mask in masks:
+        result |= mask
+    return result
+
+
+class Spool:
+    """The events of all sources, and the accessors of tokens and secret IDs. Every method raises sqlite3.Error."""
+
+    def __init__(self) -> None:
+        self._database = sqlite3.connect("")
+        self._database.executescript(f"""
+            PRAGMA journal_mode = OFF; PRAGMA temp_store = FILE; PRAGMA cache_size = -8000;
+            CREATE TABLE events ({_COLUMNS}, witnesses);
+            CREATE TABLE pairs (secret, accessor, witnesses, PRIMARY KEY (secret, accessor, witnesses)) WITHOUT ROWID;
+            CREATE TABLE sorted (first, second, value);
+        """)
+        self._events: list[tuple[Any, ...]] = []
+        self._recent: set[tuple[str, str, int]] = set()
+
+    def close(self) -> None:
+        """Delete the database."""
+        self._database.close()
+
+    def add_event(self, event: Event, witnesses: int) -> None:
+        """Store an event. Call `finish` after the last one."""
+        self._events.append((*event, witnesses))
+        if len(self._events) >= _BATCH:
+            self._flush()
+
+    def _flush(self) -> None:
+        self._database.executemany(f"INSERT INTO events VALUES ({'?, ' * len(Event._fields)}?)", self._events)  # noqa: S608
+        self._events.clear()
+
+    def finish(self) -> None:
+        """Prepare the events for queries."""
+        self._flush()
+        self._database.execute("CREATE INDEX subjects ON events (subject) WHERE subject != ''")
+
+    def add_pair(self, secret: str, accessor: str, witnesses: int) -> None:
+        """Store the digests of a token or a secret ID, and of its accessor."""
+        if (pair := (secret, accessor, witnesses)) not in self._recent:
+            if len(self._recent) >= _BATCH:
+                self._recent.clear()
+            self._recent.add(pair)
+            self._database.execute("INSERT OR IGNORE INTO pairs VALUES (?, ?, ?)", pair)
+
+    def find_accessors(self, secret: str) -> dict[str, int]:
+        """Return the witnesses of each accessor that was logged with a token or a secret ID."""
+        found: dict[str, int] = {}
+        for accessor, mask in self._database.execute(
+            "SELECT accessor, witnesses FROM pairs WHERE secret = ?", [secret]
+        ):
+            found[accessor] = found.get(accessor, 0) | mask
+        return found
+
+    def was_created(self, subject: str, kinds: Sequence[str], after: float) -> bool:
+        """Return whether confirmed events of these kinds have created the subject after a time."""
+        query = "SELECT kind, witnesses FROM events WHERE subject = ? AND subject != '' AND time > ? AND NOT no_change"
+        return is_confirmed(
+            unite(mask for kind, mask in self._database.execute(query, [subject, after]) if kind in kinds)
+        )
+
+    def list_changes(self, kinds: Sequence[str]) -> Iterator[Change]:
+        """Yield the changes of these kinds, once each, in no useful order. Failed requests are left out."""
+        query = f"SELECT * FROM events WHERE kind IN ({', '.join('?' * len(kinds))}) ORDER BY id, kind, mount, path"  # noqa: S608
+        for _key, rows in groupby(self._database.execute(query, kinds), lambda row: (row[0], row[4], row[7], row[8])):
+            found: dict[Event, int] = {}
+            for row in rows:
+                event = Event._make(row[:-1])
+                # A forger can repeat one ID without end.
+                if event in found or len(found) < 100 or row[-1] & NODE_FILE:
+                    found[event] = found.get(event, 0) | row[-1]
+            responses = [event for event in found if event.is_response]
+            copies = [(event, found[event]) for event in responses or found if not event.no_change]
+            if copies:
+                copies.sort(key=lambda copy: (is_confirmed(copy[1]), copy[1]), reverse=True)
+                requests = [event.time for event in found if not event.is_response]
+                yield Change(copies, max(requests, default=copies[0][0].time - 1))
+
+    def sort(self, rows: Iterable[tuple[str, float, str]]) -> Iterator[tuple[str, float, str]]:
+        """Return the rows, sorted by their first two values."""
+        self._database.executemany("INSERT INTO sorted VALUES (?, ?, ?)", rows)
+        return iter(self._database.execute("SELECT * FROM sorted ORDER BY first, second"))
