@@ -148,7 +148,7 @@ def test_the_review_names_every_change_and_invents_none(incident: Incident) -> N
         "token orphaning": "child tokens",
         "entity enabled-again": "enabled again",
         "secret ID auth/approle/role/nightly/secret-id/destroy": "protected",
-        "certificate pki/revoke": "no record",
+        "certificate pki/revoke": "no certificate",
         **({} if incident.afternoon.has_namespaces else {"token auth/token/revoke": "no entry shows the accessor"}),
     }
     assert reasons.keys() == expected.keys()
@@ -215,6 +215,28 @@ def test_one_backend_cannot_steer_the_repair(incident: Incident) -> None:
     assert incident.name(record).keys() == incident.withdrawn
     assert all("neither two sources" in incident.name(record, "open")[name] for name in ("token kept", "entity kept"))
     assert not incident.name(incident.review(honest))
+
+
+def test_one_backend_cannot_move_or_displace_an_entry(incident: Incident) -> None:
+    entries = [json.loads(line) for line in incident.lines]
+    late = entries[-1]["time"]
+    forged = [{**one, "time": late} for one in entries if one["request"]["path"].endswith(("snapshot", "-again"))]
+    forged += [
+        {**one, "time": f"{late[:19]}.{number:03}Z", "error": "x"}
+        for one in entries
+        for number in range(200 * one["request"]["path"].endswith("revoke-self"))
+    ]
+    forged += [{**one, "request": {**one["request"], "namespace": {"path": "../"}}} for one in entries]
+    record = incident.review(
+        incident.write("evil", [*map(json.dumps, forged)], "file"), incident.write("own", incident.lines)
+    )
+    assert incident.name(record).keys() == incident.withdrawn
+    assert incident.list_changes() >= Counter(incident.afternoon.journal)
+
+
+def test_a_withdrawal_in_a_moved_mount_is_found(incident: Incident) -> None:
+    lines = [line.replace('"pki/', '"moved/').replace('"auth/approle/', '"auth/moved/') for line in incident.lines]
+    assert incident.name(incident.review(incident.write("moved", lines))).keys() == incident.withdrawn
 
 
 def test_until_ends_the_plan(incident: Incident) -> None:

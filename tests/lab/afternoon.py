@@ -133,7 +133,8 @@ class Afternoon:
     def change_data(self) -> None:
         """Change secrets, policies, mounts and keys. Send requests that change nothing, too."""
         change, data = self.change, {"value": VALUE}
-        change("secret written", "secret/data/app/api", data=data)
+        # Vault quotes an unknown field in a warning.
+        change("secret written", "secret/data/app/api", data=data, **{"No token found with this accessor": ""})
         change("secret destroyed", "secret/metadata/recreated", "DELETE")
         change("secret written", "secret/data/recreated", data=data)
         change("secret deleted", "secret/data/gone", "DELETE")
@@ -180,6 +181,9 @@ class Afternoon:
         change, tokens, entities, certificates = self.change, self.tokens, self.entities, self.certificates
         for name in ("by-accessor", "custodes-agent"):
             change("token revoked", "auth/token/revoke-accessor", accessor=tokens[name]["accessor"])
+        # A client tries to pass another accessor off as that of its own token.
+        forged = {"token": tokens["by-value"]["client_token"], "accessor": tokens["kept"]["accessor"]}
+        self.send("auth/token/lookup-accessor", **forged)
         for name in ("by-value", "unused"):
             change("token revoked", "auth/token/revoke", token=tokens[name]["client_token"])
         change("token revoked", "auth/token/revoke-orphan", token=tokens["orphaning"]["client_token"])

@@ -50,17 +50,17 @@ def list_spellings(cluster: RestoredCluster, kind: str, scope: str) -> Iterator[
     """Yield each value by which a request can name an object in the scope, with the object's name."""
     if kind == ENTITY:
         for entity_id, name in list_entities(cluster, scope).items():
-            yield from ((entity_id, entity_id), (name, entity_id))
+            yield from ((text, entity_id) for text in {entity_id, name, name.lower(), name.upper(), name.title()})
         return
     directory = {TOKEN: "auth/token/accessors", SECRET_ID: "secret-id", CERTIFICATE: "certs"}[kind]
     names = cluster.list_keys(scope + directory)
     yield from zip(names, names)
     if kind == CERTIFICATE:
-        for spell in (lambda text: text.replace(":", "-"), str.upper):
+        for spell in (lambda text: text.replace(":", "-"), str.upper, lambda text: text.replace(":", "-").upper()):
             yield from ((spell(name), name) for name in names)
         for name in names:
             if pem := str((cluster.read(f"{scope}cert/{name}") or {}).get("certificate") or "").strip():
-                yield from ((pem, name), (f"{pem}\n", name))
+                yield from ((text, name) for text in (pem, f"{pem}\n", f"{pem}\n".replace("\n", "\r\n")))
 
 
 def list_entities(cluster: RestoredCluster, namespace: str) -> dict[str, str]:

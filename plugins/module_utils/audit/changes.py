@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 from functools import lru_cache
-from itertools import groupby
+from itertools import groupby, islice
 from typing import IO, Any, NamedTuple, Optional
 
 from ..host.untrusted import load_json
@@ -28,6 +28,7 @@ MAX_GROUPS = 200
 """Paths per kind in the record. The file of changes has all of them."""
 MAX_DETAILS = 10
 
+_NO_MOUNT = "the restored cluster does not have this mount"
 _KV_PREFIX = re.compile(r"^(data|metadata|delete|undelete|destroy)/")
 
 
@@ -72,29 +73,37 @@ class Timeline:
         self._scan, self._cluster, self._window = scan, scan.cluster, scan.window
         self.foreign = 0
         self._new_mounts: set[str] = set()
+        self._namespaces = set(self._cluster.namespaces)
+        self._paths = {mount.accessor: path for path, mount in self._cluster.mounts.items() if mount.accessor}
         self._read = lru_cache(maxsize=256)(self._read_optional)
         for change in scan.spool.list_changes([kinds.MOUNT_ENABLED]):
             if self.is_own(event := change.event) and len(self._new_mounts) < 10_000:
                 self._new_mounts.add(f"{event.namespace}{event.path.removeprefix('mounts/').rstrip('/')}/")
         start, overlap = self._window.start, self._window.overlap
-        self.backups = [
+        # With one source, there is nothing to confirm. Otherwise, one backend must not move the start of the window.
+        has_choice = sum(bool(one.entries) for one in scan.coverage) > 1
+        backups = (
             change
             for change in scan.spool.list_changes([kinds.SNAPSHOT])
-            if abs(change.requested_at - start) <= overlap and self.is_own(change.event) and change.event.is_response
-        ][:100]
+            if (is_confirmed(change.witnesses) or not has_choice) and self.is_own(change.event)
+            if change.event.is_response and abs((change.requested_at or 0) - start) <= overlap
+        )
+        self.backups = list(islice(backups, 100))
         # The backup's own entries have the nodes' clock. The time in the manifest is from another host.
-        self.before = min((one.requested_at for one in self.backups), default=start - overlap)
+        self.before = min((one.requested_at or 0 for one in self.backups), default=start - overlap)
         self.after = max((one.event.time for one in self.backups), default=start + overlap)
 
     def is_own(self, event: Event) -> bool:
         """Return False if the event is from another cluster, which has the same mount with another accessor."""
-        mount = self._cluster.mounts.get(event.mount)
-        return not mount or event.mount_accessor in ("", mount.accessor) or event.mount in self._new_mounts
+        return bool(self.locate(event)) or event.mount not in self._cluster.mounts or event.mount in self._new_mounts
 
-    def is_restored_mount(self, event: Event) -> bool:
-        """Return whether the restored cluster has the very mount that handled the event."""
+    def locate(self, event: Event) -> str:
+        """Return the path of the event's mount in the restored cluster, or "". A moved mount keeps its accessor."""
+        if event.namespace not in self._namespaces:
+            return ""
         mount = self._cluster.mounts.get(event.mount)
-        return mount is not None and event.mount_accessor in ("", mount.accessor)
+        is_same = mount and event.mount_accessor in ("", mount.accessor)
+        return event.mount if is_same else self._paths.get(event.mount_accessor, "")
 
     def judge(self, change: Change) -> Optional[str]:
         """Return LOST, MAYBE or OUTCOME_UNKNOWN. None if the snapshot has the change, or it is not this cluster's."""
@@ -102,7 +111,7 @@ class Timeline:
         if not self.is_own(event):
             self.foreign += 1
             return None
-        is_lost = self._compare_version(change) if event.version and self.is_restored_mount(event) else None
+        is_lost = self._compare_version(change) if event.version and self.locate(event) else None
         if is_lost is False or (event.time < self.before and not (is_lost and event.kind != kinds.SECRET_WRITTEN)):
             return None
         if not event.is_response:
@@ -114,14 +123,14 @@ class Timeline:
         event = change.event
         if event.kind in (kinds.KEY_ROTATED, kinds.KEY_USED):
             name = event.path.split("/")[1 if event.kind == kinds.KEY_ROTATED else -1]
-            key = self._read(f"{event.mount}keys/{name}")
+            key = self._read(f"{self.locate(event)}keys/{name}")
             latest = (key or {}).get("latest_version") or 0
             if key is not None and isinstance(latest, int) and latest < event.version:
                 return True
             return False if event.kind == kinds.KEY_USED else None
         if event.kind != kinds.SECRET_WRITTEN or event.time > self._window.start + self._window.overlap:
             return None
-        if (metadata := self._read(f"{event.mount}metadata/{event.path.removeprefix('data/')}")) is None:
+        if (metadata := self._read(f"{self.locate(event)}metadata/{event.path.removeprefix('data/')}")) is None:
             return None
         versions = get_object(metadata, "versions")
         # Version numbers repeat: after a deletion of all versions, and after the recovery.
@@ -130,7 +139,8 @@ class Timeline:
             for number in versions
             if number.isdecimal() and int(number) >= event.version
         )
-        return not any(change.requested_at <= created < self._window.end for created in times)
+        requested_at = change.requested_at or event.time - 1
+        return not any(requested_at <= created < self._window.end for created in times)
 
     def _read_optional(self, path: str) -> Optional[dict[str, Any]]:
         try:
@@ -146,16 +156,17 @@ def write_changes(scan: Scan, timeline: Timeline, trust: Trust, file: IO[bytes])
     paths: Counter[str] = Counter()
     groups: dict[str, list[dict[str, Any]]] = {kind: [] for kind in kinds.ADVICE}
     for _path, rows in groupby(scan.spool.sort(_list_rows(scan, timeline, trust)), lambda row: row[0]):
-        of_path: dict[str, dict[str, Any]] = {}
+        of_path: dict[tuple[str, str], dict[str, Any]] = {}
         for _key, _time, line in rows:
             file.write(f"{line}\n".encode())
             row = load_json(line)
             counts[row["kind"]] += 1
-            _add_to_group(of_path, row)
-        for kind, group in of_path.items():
+            if (key := (row["kind"], row["path"])) in of_path or len(of_path) < MAX_GROUPS:
+                _add_to_group(of_path.setdefault(key, {}), row)
+        for (kind, path), group in of_path.items():
             paths[kind] += 1
             # Only the last change of a path may be repeated.
-            group["command"] = row["command"] if kind == row["kind"] else ""
+            group["command"] = row["command"] if (kind, path) == key else ""
             groups[kind] += [group] if paths[kind] <= MAX_GROUPS else []
     return [
         {"kind": kind, "count": counts[kind], "path_count": paths[kind], "advice": kinds.ADVICE[kind], "paths": found}
@@ -164,11 +175,9 @@ def write_changes(scan: Scan, timeline: Timeline, trust: Trust, file: IO[bytes])
     ]
 
 
-def _add_to_group(groups: dict[str, dict[str, Any]], row: dict[str, Any]) -> None:
-    if row["kind"] not in groups:
-        lists: dict[str, Any] = {"versions": [], "actors": [], "notes": []}
-        groups[row["kind"]] = {"path": row["path"], "count": 0, "first_at": row["time"], **lists}
-    group = groups[row["kind"]]
+def _add_to_group(group: dict[str, Any], row: dict[str, Any]) -> None:
+    if not group:
+        group.update(path=row["path"], count=0, first_at=row["time"], versions=[], actors=[], notes=[])
     group.update(count=group["count"] + 1, last_at=row["time"])
     notes = [row["status"] != LOST and row["status"], not row["confirmed"] and "not confirmed", row["note"]]
     for name, values in (("versions", [row["version"]]), ("actors", [row["actor"]]), ("notes", notes)):
@@ -183,7 +192,9 @@ def _list_rows(scan: Scan, timeline: Timeline, trust: Trust) -> Iterator[tuple[s
         mount = scan.cluster.mounts.get(event.mount)
         is_kv2 = event.kind.startswith("secret ") and "ID" not in event.kind and not (mount and mount.type == "kv1")
         path = event.mount + (_KV_PREFIX.sub("", event.path) if is_kv2 else event.path)
-        has_mount = timeline.is_restored_mount(event)
+        restored = timeline.locate(event)
+        has_mount = restored == event.mount
+        note = f"the restored cluster has this mount at {restored}" if restored else _NO_MOUNT
         may_repeat = status == LOST and has_mount and is_confirmed(witnesses) and not trust.find_objection(event)
         row = {
             "path": path,
@@ -196,11 +207,12 @@ def _list_rows(scan: Scan, timeline: Timeline, trust: Trust) -> Iterator[tuple[s
             "entity_id": event.entity,
             "sources": scan.name_witnesses(witnesses),
             "confirmed": is_confirmed(witnesses),
-            "note": "" if has_mount else "the restored cluster does not have this mount",
+            "note": "" if has_mount else note,
             "command": _build_command(scan.cluster.program, event) if may_repeat else "",
             "request_id": event.id,
         }
-        yield path, event.time, json.dumps(row)
+        # Vault ignores the case of most names, and a policy has two paths.
+        yield path.lower().replace("sys/policy/", "sys/policies/acl/").rstrip("/"), event.time, json.dumps(row)
 
 
 def _build_command(program: str, event: Event) -> str:

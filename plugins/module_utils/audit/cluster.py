@@ -14,7 +14,7 @@ from typing import Any, NamedTuple, Optional
 from ..secrets.objects import Cluster
 from ..vault.audit import MARKER
 from ..vault.client import VaultClient
-from ..vault.errors import VaultApiError, VaultPermissionError
+from ..vault.errors import VaultApiError, VaultConfigError, VaultPermissionError
 from ..vault.health import read_health
 from ..vault.products import OPENBAO
 from .entries import digest, get_digest
@@ -22,7 +22,7 @@ from .entries import digest, get_digest
 THREADS = 8
 MAX_NAMESPACES = 10_000
 COMPARABLE, NOT_COMPARABLE = "comparable", "not comparable"
-REFUSED = (VaultApiError, VaultPermissionError)
+REFUSED = (VaultApiError, VaultConfigError, VaultPermissionError)
 """Errors that concern one object, and do not end the review."""
 
 _FLAGS = {**dict.fromkeys(("true", "True", "1"), True), **dict.fromkeys(("false", "False", "0"), False)}

@@ -27,6 +27,8 @@ MAX_TEXT = 1024
 _TIME = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(\.\d{1,9})?(Z|[+-]\d\d:\d\d)", re.ASCII)
 _TOKEN = re.compile(r"hv[sbr]\.[\w-]{20,}|\b[sbr]\.[A-Za-z0-9]{24,}")
 _ENTRY_START = re.compile(r'\{"(?:auth|time|request|error)":')
+_MESSAGES = (*MESSAGE_FIELDS, "line")
+_FIELDS = {"time", "type", "auth", "request", "response", "error", "forwarded", "forwarded_from"}
 _DIGEST_KEY = os.urandom(32)
 _DECODER = json.JSONDecoder(strict=False)
 _EMPTY: Mapping[str, Any] = {}
@@ -106,14 +108,14 @@ def parse_entry(record: Union[str, Mapping[str, Any]]) -> Optional[Entry]:
         CutLineError: the line contains an incomplete entry.
     """
     document = _decode(record) if isinstance(record, str) else record
-    envelope = _EMPTY
-    if not isinstance(document.get("request"), dict):
-        envelope = document
-        document = _decode(next((text for name in MESSAGE_FIELDS if isinstance(text := envelope.get(name), str)), ""))
+    is_wrapped = not isinstance(document.get("request"), dict)
+    envelope = document if is_wrapped or not document.keys() <= _FIELDS else _EMPTY
+    if is_wrapped:
+        document = _decode(next((text for name in _MESSAGES if isinstance(text := envelope.get(name), str)), ""))
     request, kind = get_object(document, "request"), document.get("type")
     if kind not in ("request", "response") or not (request_id := get_text(request, "id")):
         return None
-    if (time := parse_exact_time(document.get("time"))) < 1:
+    if (time := parse_exact_time(document.get("time") or document.get("@timestamp"))) < 1:
         raise CutLineError
     response = get_object(document, "response")
     data = get_object(response, "data")
@@ -159,11 +161,13 @@ def list_pairs(entry: Entry) -> Iterator[tuple[str, str]]:
         # If a login carries an old token, OpenBao logs that token with the new accessor.
         if (auth := get_object(response, "auth")) and (issued := get_digest(auth, "client_token")) != token:
             pairs.append((issued, get_digest(auth, "accessor")))
-        mount_type = request.get("mount_type")
-        # A KV secret can have fields with these names.
-        if mount_type in ("token", "ns_token") and "token" in sent:
+        wrapping = get_object(response, "wrap_info")
+        pairs.append((get_digest(wrapping, "token"), get_digest(wrapping, "accessor")))
+        # A client can add any field to a request, and controls the content of a secret or of a wrapped response.
+        path = str(request.get("path"))
+        if path == "auth/token/lookup":
             pairs.append((get_digest(sent, "token"), get_digest(data, "accessor")))
-        if mount_type == "approle" or request.get("path") == "sys/wrapping/unwrap":
-            secret_id = get_digest(data, "secret_id") or get_digest(sent, "secret_id")
+        elif request.get("mount_type") == "approle":
+            secret_id = get_digest(sent if path.endswith("/secret-id/lookup") else data, "secret_id")
             pairs.append((secret_id, get_digest(data, "secret_id_accessor")))
     return (pair for pair in pairs if pair[0] and pair[1])

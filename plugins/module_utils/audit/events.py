@@ -12,7 +12,7 @@ from . import kinds
 from .cluster import RestoredCluster
 from .entries import Entry, get_digest, get_object, get_text
 
-BY_VALUE, ORPHANING, RENAMED = "by value", "orphaning", "renamed"
+BY_VALUE, ORPHANING, RENAMED, BY_NAME = "by value", "orphaning", "renamed", "by name"
 """Values of `Event.mode`."""
 
 
@@ -26,6 +26,7 @@ class Event(NamedTuple):
         actor, entity, role, address: the client's display name, entity ID, role or user name, and IP address.
         subject: the digest of the accessor, serial number or entity that the request concerns, or a lease ID.
         mode: BY_VALUE if the subject is the digest of a token or a secret ID instead of its accessor.
+            BY_NAME if it is the digest of an existing entity's name, which the client can spell in any case.
         version: the version of a KV secret or a transit key, or 0.
     """
 
@@ -76,8 +77,7 @@ def to_event(entry: Entry, cluster: RestoredCluster) -> Optional[Event]:
         kind = states[cluster.read_flag(sent, "disabled")]
     subject, mode = (lease, "") if kind == kinds.LEASE_CREATED else _read_subject(kind, path, entry)
     version = _read_version(data) if mount_type in ("kv", "transit") else 0
-    no_change = entry.has_failed or issued.get("token_type") == "batch"
-    no_change = no_change or "No token found" in str(response.get("warnings"))
+    no_change = entry.has_failed or (entry.is_response and _had_no_effect(kind, response))
     auth = issued if kind == kinds.LOGIN and issued else entry.auth
     metadata = get_object(auth, "metadata")
     role = get_text(metadata, "role_name") or get_text(metadata, "role") or get_text(metadata, "username")
@@ -86,6 +86,17 @@ def to_event(entry: Entry, cluster: RestoredCluster) -> Optional[Event]:
         get_text(auth, "display_name"), get_text(auth, "entity_id"), role, get_text(request, "remote_address"),
         subject, mode, version,
     )  # fmt: skip
+
+
+def _had_no_effect(kind: str, response: Mapping[str, Any]) -> bool:
+    """Return whether a successful response has changed nothing. Other warnings can quote the client."""
+    issued, warnings = get_object(response, "auth"), response.get("warnings")
+    if kind in (kinds.LOGIN, kinds.TOKEN_CREATED):
+        # A batch token survives a restore. The first step of a login with MFA issues no token.
+        return issued.get("token_type") == "batch" or not (issued.get("accessor") or response.get("wrap_info"))
+    if kind == kinds.CERTIFICATE_REVOKED:
+        return bool(warnings) and not response.get("data") and not response.get("wrap_info")
+    return kind == kinds.TOKEN_REVOKED and warnings == ["No token found with this accessor"]
 
 
 def _read_version(data: Mapping[str, Any]) -> int:
@@ -99,9 +110,12 @@ def _read_subject(kind: str, path: str, entry: Entry) -> tuple[str, str]:
     request, response = entry.request, entry.response
     sent, data = get_object(request, "data"), get_object(response, "data")
     if kind.startswith("entity "):
-        name = path.partition("/")[2]
-        subject = name.lower() if "/" in name else get_digest(sent, "id") or get_digest(sent, "name")
-        return subject, RENAMED if "name" in sent and ("id" in sent or name.startswith("id/")) else ""
+        name = path.partition("/")[2].lower()
+        if name.startswith("id/"):
+            return name, RENAMED if "name" in sent else ""
+        if sent.get("id"):
+            return get_digest(sent, "id"), RENAMED if "name" in sent or name else ""
+        return (name, "") if "/" in name else (get_digest(sent, "name"), "" if "id" in data else BY_NAME)
     if kind in (kinds.TOKEN_REVOKED, kinds.TOKEN_UNWRAPPED):
         if path == "revoke-accessor":
             return get_digest(sent, "accessor"), ""

@@ -31,7 +31,7 @@ from .errors import AuditError
 from .scan import Scan, Window, describe_coverage, format_time
 from .sources import DAY, build_sources
 from .spool import Spool
-from .withdrawals import PLANNED, Withdrawals
+from .withdrawals import OPEN, PLANNED, Withdrawals
 
 RECORD, CHANGES, PROGRESS, REPAIRS = "lost-window.json", "changes.jsonl", "progress.txt", "repairs.jsonl"
 WITHDRAWN, FAILED = "withdrawn again", "failed"
@@ -157,7 +157,9 @@ def repair(client: VaultClient, options: Mapping[str, Any], *, check_mode: bool)
     record, rows = _load_plan(directory / RECORD, options, cluster)
     if check_mode:
         return {"changed": bool(rows), "record": record, "counts": summary.count_withdrawals(record), "summary": []}
-    changed: list[access.Target] = []
+    changed: set[access.Target] = set()
+    expired: set[access.Target] = set()
+    rebuilt: set[str] = set()
 
     def log(step: str, target: access.Target) -> None:
         facts = {"time": format_time(time.time()), "review_id": record["review_id"], **taken_by(), "step": step}
@@ -166,23 +168,26 @@ def repair(client: VaultClient, options: Mapping[str, Any], *, check_mode: bool)
     def withdraw(target: access.Target) -> None:
         if access.read_labels(cluster, target) is not None:
             log("withdrawing", target)
-            changed.append(target)
-            cluster.write(*target.request)
+            changed.add(target)
+            if not cluster.write(*target.request) and target.type == access.CERTIFICATE:
+                expired.add(target)
 
     def verify(target: access.Target) -> None:
         if target.type == access.CERTIFICATE and target in changed and target.scope not in rebuilt:
             access.rebuild_crl(cluster, target.scope)
             rebuilt.add(target.scope)
-        if access.read_labels(cluster, target) is not None:
-            reason = "it is not on the CRL. It may have expired, or the CRL is disabled"
+        if target not in expired and access.read_labels(cluster, target) is not None:
+            reason = "it is not on the CRL. Check whether the CRL is disabled"
             raise AuditError(reason if target.type == access.CERTIFICATE else "it is still valid")
         log(WITHDRAWN, target)
 
-    rebuilt: set[str] = set()
     for row in rows:
         row.update(status=PLANNED, reason="")
     if _apply(withdraw, rows, PLANNED):
         _apply(verify, rows, WITHDRAWN)
+    for row in rows:
+        if (row["type"], row["scope"], row["name"]) in expired:
+            row.update(status=OPEN, reason="the CA refuses to revoke it, which it does for an expired certificate")
     write_json(directory / RECORD, record)
     counts, lines = summary.count_withdrawals(record), list(summary.format_withdrawals(record))
     if rebuilt:

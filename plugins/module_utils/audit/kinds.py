@@ -86,7 +86,8 @@ _RULES: dict[str, list[tuple[str, Optional[str]]]] = {
         (_WRITE + "(leases/)?revoke-(prefix|force)/.+", PREFIX_REVOKED),
         (_WRITE + "(leases/)?revoke(/.+)?", "lease revoked"),
         (_WRITE + "rotate(/keyring|/root)?", "encryption key rotated"),
-        (_WRITE + "wrapping/unwrap", TOKEN_UNWRAPPED),
+        (_WRITE + "wrapping/(un|re)wrap", TOKEN_UNWRAPPED),
+        (_WRITE + "mfa/validate", LOGIN),
         (_WRITE + "(audit-hash|capabilities|tools/|wrapping/|(leases/)?renew|leases/lookup|step-down).*", None),
     ],
     "token": [

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any, NamedTuple
@@ -77,6 +77,7 @@ class Coverage:
     source: Source
     entries: int = 0
     cut_lines: int = 0
+    filtered: int = 0
     last_time: float = 0
     is_raw: bool = False
     minutes: set[int] = field(default_factory=set)
@@ -140,6 +141,8 @@ class Scan:
             event = to_event(entry, self.cluster)
             if event and (event.kind != kinds.KEY_USED or _is_new_version(event, key_versions)):
                 self.spool.add_event(event, witnesses)
+        if coverage.filtered and not coverage.entries:
+            coverage.note(f"The option match has excluded all {coverage.filtered} entries.")
         self.report(f"{source.backend.name} has {coverage.entries} entries.")
 
     def look_back(self, digests: Sequence[str], days: float) -> None:
@@ -171,12 +174,13 @@ class Scan:
             except CutLineError:
                 coverage.cut_lines += 1
                 continue
-            if entry is None or (source.match and not source.accepts(entry)):
+            if entry is None:
+                continue
+            if source.match and not source.accepts(entry):
+                coverage.filtered += 1
                 continue
             witnesses = bit | NODE_FILE if source.backend.type == AUDIT_FILE and not entry.envelope else bit
-            # Every user can write to the journal, and the pipeline delivers that line to all sources.
-            if "MESSAGE" in entry.envelope and not _VAULT_UNIT.fullmatch(get_text(entry.envelope, "SYSTEMD_UNIT")):
-                witnesses = 0
+            witnesses = 0 if entry.envelope and _is_foreign_journal_line(entry.envelope) else witnesses
             for secret, accessor in list_pairs(entry):
                 self.spool.add_pair(secret, accessor, witnesses)
             yield entry, witnesses
@@ -188,16 +192,26 @@ class Scan:
         path = request.get("path")
         if not (entry.is_response and isinstance(path, str) and (MARK in path or "audit-hash/" in path)):
             return
-        mount = self.cluster.mounts.get(get_text(request, "mount_point"))
-        if entry.has_failed or (mount and request.get("mount_accessor", mount.accessor) != mount.accessor):
+        mount = self.cluster.mounts.get(get_text(request, "mount_point") or self.cluster.find_mount(path[:1024]))
+        if entry.has_failed or not mount or request.get("mount_accessor", mount.accessor) != mount.accessor:
             return
         sent = get_object(request, "data")
-        if MARK in path.split("/") and (marker := get_digest(sent, MARKER_FIELD)):
+        is_canary = mount.type in ("kv", "kv1") and request.get("operation") == "read" and MARK in path.split("/")
+        if is_canary and (marker := get_digest(sent, MARKER_FIELD)):
             coverage.minutes.add(int(entry.time // 60))
             coverage.devices.add(self.cluster.markers.get(marker, UNKNOWN_DEVICE))
         # The backup hashes the marker too.
         elif device := self.cluster.markers.get(get_digest(sent, "input")):
             coverage.devices.add(device)
+
+
+def _is_foreign_journal_line(record: Mapping[str, Any]) -> bool:
+    """Return whether another program than Vault wrote a journal line. Every user can, and all sources receive it."""
+    if not record.keys() & {"MESSAGE", "_SYSTEMD_UNIT", "_TRANSPORT", "SYSTEMD_UNIT", "systemd", "journald"}:
+        return False
+    # A user can set SYSTEMD_UNIT, unless the log pipeline has renamed the journal's trusted fields.
+    name = "_SYSTEMD_UNIT" if record.keys() & {"_SYSTEMD_UNIT", "_TRANSPORT"} else "SYSTEMD_UNIT"
+    return not _VAULT_UNIT.fullmatch(get_text(get_object(record, "systemd"), "unit") or get_text(record, name))
 
 
 def _is_new_version(event: Event, versions: dict[tuple[str, str], int]) -> bool:

@@ -13,10 +13,12 @@ import glob
 import gzip
 import lzma
 import os
+import re
 import zlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
+from functools import reduce
 from typing import IO, Any, NamedTuple, Union
 from urllib.parse import quote, urlencode
 
@@ -25,7 +27,7 @@ from ..host.untrusted import DataError, check_types
 from ..logs.backends import Backend, call_api, validate_backend
 from ..logs.errors import LogsError, ResponseTooLargeError
 from ..logs.search_queries import MESSAGE_FIELDS
-from .entries import Entry
+from .entries import Entry, get_object, get_text
 
 AUDIT_FILE = "audit_file"
 FILE_TYPES = (AUDIT_FILE, "file")
@@ -51,6 +53,7 @@ _PARSED_FIELDS = (
     *("response.auth.client_token", "response.data.secret_id"),
 )
 """Fields to search if the shipper has parsed the entries."""
+_PATH = re.compile(rb'"path":"(?!hmac-)([^"]{1,200})')
 _STREAMS = {"data": {"result": [{"values": [list]}]}}
 _HITS = {"hits": {"hits": [{"_source": dict}]}, "_shards": {"total": int, "successful": int}, "_scroll_id": str}
 
@@ -68,7 +71,12 @@ class Source(NamedTuple):
 
     def accepts(self, entry: Entry) -> bool:
         """Return whether the entry matches the patterns."""
-        return all(fnmatchcase(str(entry.envelope.get(name)), str(text)) for name, text in self.match.items())
+        for name, pattern in self.match.items():
+            *parents, last = name.split(".")
+            value = entry.envelope.get(name, reduce(get_object, parents, entry.envelope).get(last))
+            if not fnmatchcase(str(value), str(pattern)):
+                return False
+        return True
 
     def read(self, start: float, end: float, report: Report, words: Sequence[str] = ()) -> Iterator[Record]:
         """Yield the lines that may be audit entries, in any order.
@@ -120,10 +128,10 @@ def build_sources(options: Sequence[Mapping[str, Any]]) -> list[Source]:
 def _read_files(pattern: str, report: Report) -> Iterator[str]:
     pattern = os.path.expanduser(pattern)
     pattern = os.path.join(glob.escape(pattern), "**") if os.path.isdir(pattern) else pattern
-    paths = sorted(path for path in glob.glob(pattern, recursive=True) if not os.path.isdir(path))
-    if not paths:
+    files = sorted(path for path in glob.glob(pattern, recursive=True) if not os.path.isdir(path))
+    if not files:
         report(f"No file matches {pattern}. Use an absolute path on the host that runs the review.")
-    for path in paths:
+    for path in files:
         try:
             with os.fdopen(open_input(path), "rb") as file:
                 start = file.read(8)
@@ -133,9 +141,23 @@ def _read_files(pattern: str, report: Report) -> Iterator[str]:
                     continue
                 reader = next((one(file) for magic, one in _DECOMPRESSORS.items() if start.startswith(magic)), file)
                 while line := reader.readline(MAX_LINE):
-                    yield line.decode(errors="replace")
+                    if len(line) < MAX_LINE:
+                        yield line.decode(errors="replace")
+                    elif paths := _skip_line(line, reader):
+                        report(f"A CHANGE MAY BE HIDDEN in a line of more than 4 MiB in {path}. It names {paths}.")
         except (OSError, EOFError, zlib.error, lzma.LZMAError) as error:
             report(f"Cannot read {path} to its end: {getattr(error, 'strerror', None) or error}.")
+
+
+def _skip_line(part: bytes, file: IO[bytes]) -> str:
+    """Read the rest of a long line, and return the request paths in it. A client can pad its request to any size."""
+    paths: set[str] = set()
+    while part:
+        paths.update(
+            get_text({"": path.decode(errors="replace")}, "") for path in _PATH.findall(part)[: 5 - len(paths)]
+        )
+        part = b"" if part.endswith(b"\n") else file.readline(MAX_LINE)
+    return ", ".join(sorted(paths))
 
 
 def _read_loki(backend: Backend, start: float, end: float, _report: Report, words: Sequence[str]) -> Iterator[str]:

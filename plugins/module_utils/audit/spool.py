@@ -9,9 +9,9 @@ The SQLite database has no file name, and disappears with the process.
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Optional
 
 from .events import Event
 
@@ -20,6 +20,8 @@ NODE_FILE = 1 << 40
 
 _COLUMNS = ", ".join(Event._fields)
 _BATCH = 5000
+_MAX_COPIES = 50
+_TOLERANCE = 0.1
 
 
 def is_confirmed(witnesses: int) -> bool:
@@ -31,23 +33,43 @@ class Change(NamedTuple):
     """One request that has changed the cluster, or may have.
 
     Attributes:
-        copies: each distinct form of its event, with its witnesses. Every audit device has its own HMACs. The copy
-            with the best witnesses is first.
-        requested_at: the Unix time before Vault processed the request.
+        copies: its events with their witnesses, oldest first. They differ only in their HMACs, and in their times by
+            up to _TOLERANCE, because each audit device writes its own entry. They are requests if no source has the
+            response.
+        requested_at: the Unix time before Vault processed the request, or None if the witnesses lack the request.
     """
 
     copies: list[tuple[Event, int]]
-    requested_at: float
+    requested_at: Optional[float]
 
     @property
     def event(self) -> Event:
-        """The copy with the best witnesses. It is a request if no source has the response."""
+        """The oldest copy."""
         return self.copies[0][0]
 
     @property
     def witnesses(self) -> int:
-        """The witnesses of all copies that name the same actor."""
-        return unite(mask for copy, mask in self.copies if copy[10:14] == self.event[10:14])
+        """The witnesses of all copies."""
+        return unite(mask for _event, mask in self.copies)
+
+
+def _group_copies(found: Mapping[Event, int]) -> Iterator[Change]:
+    """Yield a change for each version of one request. A copy with another actor or time has its own witnesses."""
+    responses = [event for event in found if event.is_response]
+    groups: list[list[tuple[Event, int]]] = []
+    for event in sorted((one for one in responses or found if not one.no_change), key=lambda one: one.time):
+        for copies in groups:
+            first = copies[0][0]
+            if event.time - first.time < _TOLERANCE and event._replace(time=first.time, subject=first.subject) == first:
+                copies.append((event, found[event]))
+                break
+        else:
+            groups.append([(event, found[event])])
+    for copies in groups:
+        witnesses = unite(mask for _event, mask in copies)
+        requests = [(one.time, mask) for one, mask in found.items() if not one.is_response and mask & witnesses]
+        times = [time for time, mask in requests if is_confirmed(mask)] or [time for time, _mask in requests]
+        yield Change(copies, min(times) if times and max(times) - min(times) < _TOLERANCE else None)
 
 
 def unite(masks: Iterable[int]) -> int:
@@ -120,17 +142,14 @@ class Spool:
         query = f"SELECT * FROM events WHERE kind IN ({', '.join('?' * len(kinds))}) ORDER BY id, kind, mount, path"  # noqa: S608
         for _key, rows in groupby(self._database.execute(query, kinds), lambda row: (row[0], row[4], row[7], row[8])):
             found: dict[Event, int] = {}
+            counts: dict[int, int] = {}
             for row in rows:
-                event = Event._make(row[:-1])
-                # A forger can repeat one ID without end.
-                if event in found or len(found) < 100 or row[-1] & NODE_FILE:
-                    found[event] = found.get(event, 0) | row[-1]
-            responses = [event for event in found if event.is_response]
-            copies = [(event, found[event]) for event in responses or found if not event.no_change]
-            if copies:
-                copies.sort(key=lambda copy: (is_confirmed(copy[1]), copy[1]), reverse=True)
-                requests = [event.time for event in found if not event.is_response]
-                yield Change(copies, max(requests, default=copies[0][0].time - 1))
+                event, mask = Event._make(row[:-1]), row[-1]
+                # A forger can repeat one ID without end, but must not displace the copies of another source.
+                counts[mask] = counts.get(mask, 0) + (event not in found)
+                if event in found or counts[mask] <= _MAX_COPIES:
+                    found[event] = found.get(event, 0) | mask
+            yield from _group_copies(found)
 
     def sort(self, rows: Iterable[tuple[str, float, str]]) -> Iterator[tuple[str, float, str]]:
         """Return the rows, sorted by their first two values."""

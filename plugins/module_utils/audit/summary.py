@@ -40,7 +40,7 @@ def list_limits(record: Mapping[str, Any]) -> Iterator[str]:
     for source in record["sources"]:
         yield from (f"{source['name']}: {problem}" for problem in source["problems"])
         if source["cut_lines"]:
-            yield f"{source['name']}: lines with an incomplete entry: {source['cut_lines']}."
+            yield f"{source['name']}: lines with an incomplete entry: {source['cut_lines']}. Each may hide a change."
         if source["entries"] and (UNKNOWN_DEVICE in source["devices"] or not source["devices"]):
             yield f"{source['name']}: not comparable. Some entries may have a salt that the restored cluster lacks."
         if source["log_raw"]:

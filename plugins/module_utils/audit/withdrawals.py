@@ -15,7 +15,7 @@ from . import access, kinds
 from .access import CERTIFICATE, ENTITY, SECRET_ID, TOKEN, Target
 from .changes import Timeline, Trust, name_actor
 from .cluster import REFUSED
-from .events import BY_VALUE, ORPHANING, RENAMED, Event
+from .events import BY_NAME, BY_VALUE, ORPHANING, RENAMED, Event
 from .scan import Scan, format_time
 from .spool import Change, is_confirmed
 
@@ -45,6 +45,10 @@ class _Claim(NamedTuple):
     objection: str
 
 
+def _rank(claim: _Claim) -> tuple[bool, bool, float]:
+    return claim.event.kind != kinds.TOKEN_UNWRAPPED, not claim.objection, claim.event.time
+
+
 def _get_scope(event: Event) -> Scope:
     kind = SECRET_ID if event.kind == kinds.SECRET_ID_CREATED else _TYPES.get(event.kind, ENTITY)
     role = f"{event.mount}{'/'.join(event.path.lower().split('/')[:2])}/"
@@ -70,17 +74,19 @@ class Withdrawals:
         self._scan.look_back(list(islice(self._list_unjoined(), MAX_UNRESOLVED)), look_back_days)
         self._hash_objects()
         counts: Counter[str] = Counter()
+        listed: Counter[bool] = Counter()
         rows: list[dict[str, Any]] = []
         claims: dict[Target, _Claim] = {}
         for change in self._list_changes(list(_TYPES)):
             found = self._collect_claims(change)
             for target, claim in found.items():
-                claims[target] = max(claims.get(target, claim), claim, key=lambda x: (not x.objection, x.event.time))
+                claims[target] = max(claims.get(target, claim), claim, key=_rank)
             if found or change.event.time < self._timeline.before:
                 continue
             reason = self._explain_absence(change)
             counts["unresolved" if reason else "not_in_cluster"] += 1
-            if reason and len(rows) < MAX_UNRESOLVED:
+            listed[is_confirmed(change.witnesses)] += bool(reason)
+            if reason and listed[is_confirmed(change.witnesses)] <= MAX_UNRESOLVED:
                 claim = _Claim(change.event, change.witnesses, reason)
                 rows.append(self._describe(Target(*_get_scope(change.event), ""), claim, []))
         self._object_to_reversed(claims)
@@ -95,14 +101,17 @@ class Withdrawals:
 
     def _list_changes(self, names: Sequence[str]) -> Iterator[Change]:
         for change in self._scan.spool.list_changes(names):
-            if copies := [copy for copy in change.copies if self._timeline.is_restored_mount(copy[0])]:
-                yield change._replace(copies=copies)
+            if mount := self._timeline.locate(change.event):
+                yield change._replace(copies=[(event._replace(mount=mount), mask) for event, mask in change.copies])
 
     def _list_unjoined(self) -> Iterator[str]:
-        for change in self._list_changes([kinds.TOKEN_REVOKED, kinds.SECRET_ID_DESTROYED]):
-            for event, _witnesses in change.copies:
-                if event.mode and not any(map(is_confirmed, self._scan.spool.find_accessors(event.subject).values())):
-                    yield event.subject
+        # Forged entries must not use up the limit.
+        for confirmed in (True, False):
+            for change in self._list_changes([kinds.TOKEN_REVOKED, kinds.SECRET_ID_DESTROYED]):
+                for event, _witnesses in change.copies if is_confirmed(change.witnesses) == confirmed else ():
+                    accessors = self._scan.spool.find_accessors(event.subject)
+                    if event.mode and not any(map(is_confirmed, accessors.values())):
+                        yield event.subject
 
     def _resolve(self, event: Event, witnesses: int) -> dict[str, int]:
         """Return the digests that the event's object can have, each with the witnesses of the whole evidence."""
@@ -150,20 +159,18 @@ class Withdrawals:
                     return
 
     def _collect_claims(self, change: Change) -> dict[Target, _Claim]:
-        claims: dict[Target, _Claim] = {}
+        found: dict[Target, int] = {}
         for event, witnesses in change.copies:
             for digest, mask in self._resolve(event, witnesses).items():
-                if not (target := self._targets[_get_scope(event)].get(digest)):
-                    continue
-                claim = _Claim(event, mask, self._trust.find_objection(event))
-                previous = claims.setdefault(target, claim)
-                # A forged copy with another actor or time must not add to the witnesses of the real one.
-                if not claim.objection and not previous.objection:
-                    claims[target] = previous._replace(witnesses=previous.witnesses | mask)
+                if target := self._targets[_get_scope(event)].get(digest):
+                    found[target] = found.get(target, 0) | mask
+        objection = self._trust.find_objection(change.copies[-1][0])
+        if sum(map(is_confirmed, found.values())) > 1:
+            objection = objection or "the log names several objects for one request"
         unconfirmed = "neither two sources nor a node's own file confirm it"
         return {
-            target: claim._replace(objection=claim.objection or ("" if is_confirmed(claim.witnesses) else unconfirmed))
-            for target, claim in claims.items()
+            target: _Claim(change.event, mask, objection or ("" if is_confirmed(mask) else unconfirmed))
+            for target, mask in found.items()
         }
 
     def _explain_absence(self, change: Change) -> str:
@@ -185,8 +192,8 @@ class Withdrawals:
         if "/" not in event.subject and not self._scan.is_comparable(change.witnesses):
             return "not comparable: no known value shows that the restored cluster has the salt of this entry"
         if kind == CERTIFICATE:
-            return "the restored CA has no record of it, so it is valid again: revoke it with its PEM file"
-        return ""
+            return "no certificate in the restored CA matches it. If it is newer, revoke it with its PEM file"
+        return "no entity has this name in a usual spelling" if event.mode == BY_NAME else ""
 
     def _object_to_reversed(self, claims: dict[Target, _Claim]) -> None:
         """Add an objection to each withdrawal that is not certainly the last event of its object."""
@@ -203,7 +210,7 @@ class Withdrawals:
                 else:
                     # An HMAC that cannot be compared can stand for any entity.
                     is_known = "/" in event.subject or self._scan.is_comparable(change.witnesses)
-                    targets = [] if is_known else by_scope[scope]
+                    targets = [] if is_known and event.mode != BY_NAME else by_scope[scope]
                 for target in targets:
                     if not claims[target].objection:
                         claims[target] = claims[target]._replace(objection=_find_reversal(claims[target].event, event))

@@ -72,6 +72,7 @@ def test_a_field_of_the_wrong_type_hides_no_other_entry(tmp_path: Path) -> None:
 def test_a_user_of_the_journal_is_no_witness(tmp_path: Path) -> None:
     units = {"kv/real": "vault.service", "kv/forged": "session-1.scope"}
     records = [{"MESSAGE": json.dumps(build_entry(path)), "SYSTEMD_UNIT": unit} for path, unit in units.items()]
+    records.append({"message": json.dumps(build_entry("kv/forged")), "_TRANSPORT": "", "SYSTEMD_UNIT": "vault.service"})
     _scan, changes = scan_files(tmp_path, records, records)
     assert {change.event.path: is_confirmed(change.witnesses) for change in changes} == {"real": True, "forged": False}
 
@@ -116,10 +117,11 @@ def test_kinds(mount_type: str, request_line: str, kind: str | None) -> None:
 def test_a_damaged_file_is_reported_and_the_others_are_read(tmp_path: Path) -> None:
     (tmp_path / "a.gz").write_bytes(gzip.compress(b"first\n" + bytes(range(11, 256)) * 400)[:-20])
     (tmp_path / "b.zst").write_bytes(b"\x28\xb5\x2f\xfd")
-    (tmp_path / "c").write_text("last\n")
+    (tmp_path / "c").write_text(f'{{"data":"{"x" * sources.MAX_LINE}","path":"kv/padded"}}\nlast\n')
     problems: list[str] = []
     source = sources.build_sources([{"name": "a", "type": "audit_file", "url": str(tmp_path)}])[0]
     assert list(source.read(0, 0, problems.append)) == ["first\n", "last\n"]
+    assert problems.pop().endswith("It names kv/padded.")
     assert [problem.split()[2].rstrip(":") for problem in problems] == [f"{tmp_path}/a.gz", f"{tmp_path}/b.zst"]
 
 
