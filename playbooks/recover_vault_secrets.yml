@@ -123,7 +123,8 @@
 
         - name: Fail if the confirmation is wrong
           ansible.builtin.fail:
-            msg: "The confirmation is not '{{ expected }}'. Nothing was changed. Without a terminal, set vault_secrets_confirm to that text."
+            msg: >-
+              The confirmation is not '{{ expected }}'. Nothing was changed. Without a terminal, add -e 'vault_secrets_confirm="{{ expected }}"' with both quotes.
           vars:
             expected: "{{ __vault_secrets_comparison.restorable }} {{ __vault_secrets_comparison.cluster.name }}"
           when: __vault_secrets_confirmation | split != expected | split

@@ -10,7 +10,7 @@
 # vault_lost_window_recovery  Record of the recovery, or its directory. Defaults to vault_recovery_directory, or to ./vault-recovery.
 # vault_lost_window_start, vault_lost_window_end  Times of the snapshot and of the recovery. With both, the playbook needs no record.
 # vault_lost_window_until  Repeat only the withdrawals before this time, because later ones may be an intruder's. Set "end" if there was no intruder.
-# vault_lost_window_exclude_actors  Do not repeat the withdrawals of these display names, entity IDs, roles or IP addresses.
+# vault_lost_window_exclude_actors  Do not repeat the withdrawals of these display names, entity IDs, roles, addresses or networks.
 # vault_lost_window_options  Further options of the module vault_lost_window_review: protect, overlap, look_back_days, max_requests_per_second.
 # vault_lost_window_directory  Directory for the record and its page. Default: ./vault-lost-window.
 # vault_lost_window_confirm  Answer to the question, for a run without a terminal.
@@ -87,6 +87,11 @@
           THE PLANNED ACCESS IS STILL VALID. To withdraw it, run this again with -e vault_lost_window_until=end.
           After an intrusion, replace end with a time before the intrusion.
 
+    - name: Fail if no source has an entry from the window
+      ansible.builtin.fail:
+        msg: "Cannot review the window: no source has an entry from it. Nothing was changed. Correct or add sources in vault_lost_window_sources."
+      when: not __vault_lost_window_review.record.has_entries
+
     - name: Withdraw the access again
       when: not ansible_check_mode and vault_lost_window_until is defined and __vault_lost_window_review.counts.planned > 0
       block:
@@ -100,7 +105,8 @@
 
         - name: Fail if the confirmation is wrong
           ansible.builtin.fail:
-            msg: "The confirmation is not '{{ expected }}'. Nothing was changed. Without a terminal, set vault_lost_window_confirm to that text."
+            msg: >-
+              The confirmation is not '{{ expected }}'. Nothing was changed. Without a terminal, add -e 'vault_lost_window_confirm="{{ expected }}"' with both quotes.
           vars:
             expected: "{{ __vault_lost_window_review.counts.planned }} {{ __vault_lost_window_review.record.cluster.name }}"
           when: __vault_lost_window_confirmation | split != expected | split

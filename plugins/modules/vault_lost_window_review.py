@@ -108,7 +108,8 @@ options:
     type: str
   exclude_actors:
     description:
-      - Glob patterns for the display names, entity IDs, roles and IP addresses whose withdrawals are not planned.
+      - Networks, and glob patterns for display names, entity IDs, roles and addresses,
+        whose withdrawals are not planned.
     type: list
     elements: str
     default: []

@@ -10,10 +10,12 @@ import re
 import shlex
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from fnmatch import fnmatchcase
 from functools import lru_cache
+from ipaddress import ip_address, ip_network
 from itertools import groupby, islice
-from typing import IO, Any, NamedTuple, Optional
+from typing import IO, Any, Optional
 
 from ..host.untrusted import load_json
 from . import kinds
@@ -32,26 +34,38 @@ _NO_MOUNT = "the restored cluster does not have this mount"
 _KV_PREFIX = re.compile(r"^(data|metadata|delete|undelete|destroy)/")
 
 
-class Trust(NamedTuple):
+class Trust:
     """The operator's limits for actions that may be repeated.
 
     Attributes:
         until: the Unix time from which the log may contain an intruder's actions. None if it was not set.
-        excluded: glob patterns for display names, entity IDs, roles and addresses.
+        excluded: networks, and glob patterns for display names, entity IDs, roles and addresses.
+        matched: the items of `excluded` that have matched an event.
     """
 
-    until: Optional[float]
-    excluded: Sequence[str]
+    def __init__(self, until: Optional[float], excluded: Sequence[str]) -> None:
+        self.until, self.excluded = until, excluded
+        self.matched: set[str] = set()
 
     def find_objection(self, event: Event) -> str:
         """Return why an event must not be repeated, or ""."""
+        matches = [text for text in self.excluded if _matches(event, text)]
+        self.matched.update(matches)
         if not event.is_response:
             return "the log has the request, but not its outcome"
         if self.until is not None and event.time > self.until:
-            return "it happened after the time in until"
-        names = [name for name in (event.actor, event.entity, event.role, event.address) if name]
-        is_excluded = any(name == text or fnmatchcase(name, text) for name in names for text in self.excluded)
-        return "its actor is excluded" if is_excluded else ""
+            return f"it is later than {format_time(self.until)}, so it may be an intruder's action"
+        return "its actor is excluded" if matches else ""
+
+
+def _matches(event: Event, text: str) -> bool:
+    with suppress(ValueError):
+        if "/" in text:
+            return ip_address(event.address) in ip_network(text, strict=False)
+    return any(
+        name and (name == text or fnmatchcase(name, text))
+        for name in (event.actor, event.entity, event.role, event.address)
+    )
 
 
 def name_actor(event: Event) -> str:
@@ -89,6 +103,8 @@ class Timeline:
             if change.event.is_response and abs((change.requested_at or 0) - start) <= overlap
         )
         self.backups = list(islice(backups, 100))
+        # If the clocks agree, the snapshots that were taken some minutes earlier or later are not the restored one.
+        self.backups = [one for one in self.backups if abs((one.requested_at or 0) - start) < 5] or self.backups
         # The backup's own entries have the nodes' clock. The time in the manifest is from another host.
         self.before = min((one.requested_at or 0 for one in self.backups), default=start - overlap)
         self.after = max((one.event.time for one in self.backups), default=start + overlap)
@@ -195,7 +211,7 @@ def _list_rows(scan: Scan, timeline: Timeline, trust: Trust) -> Iterator[tuple[s
         restored = timeline.locate(event)
         has_mount = restored == event.mount
         note = f"the restored cluster has this mount at {restored}" if restored else _NO_MOUNT
-        may_repeat = status == LOST and has_mount and is_confirmed(witnesses) and not trust.find_objection(event)
+        may_repeat = not trust.find_objection(event) and status == LOST and has_mount and is_confirmed(witnesses)
         row = {
             "path": path,
             "time": format_time(event.time),

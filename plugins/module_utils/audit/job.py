@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..errors import CustodesError
-from ..host.files import append_line, new_file, read_json, read_own_json, write_json
+from ..host.files import FileError, append_line, new_file, read_json, read_own_json, write_json
 from ..host.untrusted import DataError, check_types
 from ..snapshot.manifest import known_dependencies, taken_by
 from ..text import escape_line
@@ -50,21 +50,22 @@ def _read_recovery(path: Optional[str]) -> dict[str, Any]:
         return {}
     is_directory = os.path.isdir(path)
     for file in sorted(Path(path).glob("recovery-*.json"), reverse=True) if is_directory else [Path(path)]:
-        with suppress(FileNotFoundError, DataError):
+        with suppress(FileNotFoundError, FileError, DataError):
             check_types(record := read_json(file), _RECOVERY)
             if record.get("restore") == "done" or record.get("status") == "recovered":
                 return {**record, "file": str(file)}
     raise AuditError(
         f"Cannot review the lost window: {path} has no record of a recovery that restored a snapshot. Nothing was "
-        "changed. Set the recovery to a file recovery-TIME.json, or set the start and the end of the window."
+        "changed. Run this in the directory in which you ran the recovery, or set vault_lost_window_recovery to a file "
+        "recovery-TIME.json. Without a record, set vault_lost_window_start and vault_lost_window_end."
     )
 
 
 def _parse_option(name: str, value: object) -> float:
     if (result := parse_exact_time(str(value).replace(" ", "T"))) < 1:
         raise AuditError(
-            f"Cannot review the lost window: its {name} is {value!r:.40}, not a time such as 2026-11-24T14:00:00Z. "
-            "Nothing was changed."
+            f"Cannot review the lost window: the option {name} is {value!r:.40}. Nothing was changed. Give a date, a "
+            "time with seconds, and a time zone, such as 2026-11-24T14:00:00Z."
         )
     return result
 
@@ -86,6 +87,10 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
     recovery = _read_recovery(options["recovery"])
     window = _build_window(options, recovery)
     until = window.end if options["until"] == "end" else options["until"] and _parse_option("until", options["until"])
+    if any(text.startswith(("[", "{")) for text in options["exclude_actors"]):
+        raise AuditError(
+            "The excluded actors are text instead of a list. Nothing was changed. Separate them by commas."
+        )
     trust = Trust(until or None, options["exclude_actors"])
     cluster = RestoredCluster(client, max(options["max_requests_per_second"], 0))
     if (expected := recovery.get("cluster_id")) and (cluster.identity["id"] or expected) != expected:
@@ -132,10 +137,14 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
         "until": trust.until and format_time(trust.until),
         "exclude_actors": list(trust.excluded),
         "coverage": describe_coverage(window, {minute for one in scan.coverage for minute in one.minutes}),
+        "has_entries": any(one.last_time >= window.start for one in scan.coverage),
         "sources": [one.describe(window) for one in scan.coverage],
         "devices": cluster.devices,
         "foreign_changes": timeline.foreign,
-        "problems": list(cluster.problems),
+        "problems": [
+            *(f"THE EXCLUDED ACTOR {text} MATCHES NO CHANGE." for text in trust.excluded if text not in trust.matched),
+            *cluster.problems,
+        ],
         "changes": changes,
         **withdrawals,
     }
@@ -179,13 +188,15 @@ def repair(client: VaultClient, options: Mapping[str, Any], *, check_mode: bool)
         if target not in expired and access.read_labels(cluster, target) is not None:
             reason = "it is not on the CRL. Check whether the CRL is disabled"
             raise AuditError(reason if target.type == access.CERTIFICATE else "it is still valid")
-        log(WITHDRAWN, target)
+        log("refused" if target in expired else WITHDRAWN, target)
 
     for row in rows:
         row.update(status=PLANNED, reason="")
     if _apply(withdraw, rows, PLANNED):
         _apply(verify, rows, WITHDRAWN)
     for row in rows:
+        if row["status"] == FAILED:
+            log(FAILED, access.Target(row["type"], row["scope"], row["name"]))
         if (row["type"], row["scope"], row["name"]) in expired:
             row.update(status=OPEN, reason="the CA refuses to revoke it, which it does for an expired certificate")
     write_json(directory / RECORD, record)

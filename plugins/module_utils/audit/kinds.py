@@ -23,7 +23,7 @@ _UNDECRYPTABLE = (
     "reuses the version number. Look for a newer snapshot or a backup of the key."
 )
 _REPEAT = "Ask the owner to repeat the change. The log does not show its content."
-_IS_BACK = "The object exists again. Delete it again if the deletion was intended."
+_IS_BACK = "The recovery has brought the object back. Delete it again if the deletion was intended."
 _WITHDRAWN = "See the withdrawn access."
 
 ADVICE = {
@@ -54,6 +54,12 @@ ADVICE = {
     "other write": _REPEAT,
 }
 """The operator's task for each kind. The most urgent kind is first."""
+
+MANUAL = frozenset(
+    {PREFIX_REVOKED, "lease revoked", ENTITY_DELETED, "identity deleted", "identity written", "mount disabled"}
+    | {"policy deleted", "policy written", "auth role deleted", "auth role written", "namespace deleted"}
+)
+"""Kinds that can withdraw access, and that only an operator repeats."""
 
 _WRITE, _DELETE, _ANY = "(create|update|patch) ", "delete ", "(create|update|patch|delete) "
 _ENTITY = "entity(/(id|name)/.+)?"

@@ -110,6 +110,10 @@ def build_sources(options: Sequence[Mapping[str, Any]]) -> list[Source]:
                 backend = Backend(**values)
                 if backend.type not in FILE_TYPES:
                     validate_backend(backend)
+                elif not backend.url.startswith(("/", "~")):
+                    raise LogsError(
+                        f"The url of the source {backend.name} must be an absolute path. Nothing was changed."
+                    )
                 source = Source(backend, dict(match))
         if source is None:
             raise LogsError(
@@ -130,7 +134,7 @@ def _read_files(pattern: str, report: Report) -> Iterator[str]:
     pattern = os.path.join(glob.escape(pattern), "**") if os.path.isdir(pattern) else pattern
     files = sorted(path for path in glob.glob(pattern, recursive=True) if not os.path.isdir(path))
     if not files:
-        report(f"No file matches {pattern}. Use an absolute path on the host that runs the review.")
+        report(f"No file matches {pattern}. The files must be on the host that runs the review.")
     for path in files:
         try:
             with os.fdopen(open_input(path), "rb") as file:

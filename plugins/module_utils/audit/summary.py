@@ -28,7 +28,7 @@ _HIDDEN = {
 def list_limits(record: Mapping[str, Any]) -> Iterator[str]:
     """Yield what the review does not know, and why."""
     coverage, minutes = record["coverage"], record["window"]["minutes"]
-    if not any(source["entries"] for source in record["sources"]):
+    if not record["has_entries"]:
         yield "NOTHING IS KNOWN about the window, because no source has an entry from it. Any change may be lost."
     elif coverage["gap_count"]:
         more = ", and more" if coverage["gap_count"] > MAX_LINES else ""
@@ -64,7 +64,9 @@ def format_withdrawals(record: Mapping[str, Any]) -> Iterator[str]:
     """Yield the totals, and the first withdrawals of each status."""
     counts = count_withdrawals(record)
     totals = ", ".join(f"{count} {status}" for status, count in counts.items() if count)
-    yield f"WITHDRAWN ACCESS: {totals or 'none found'}"
+    yield f"WITHDRAWN ACCESS: {totals or ('none found' if record['has_entries'] else 'unknown')}"
+    if count := record["withdrawal_counts"]["already_withdrawn"]:
+        yield f"  Withdrawn before this review: {count}"
     for status, count in counts.items():
         rows = [row for row in record["withdrawals"] if row["status"] == status][: 5 * MAX_LINES]
         for row in rows:
@@ -74,6 +76,8 @@ def format_withdrawals(record: Mapping[str, Any]) -> Iterator[str]:
             yield f"  {status}: {row['type']} {name}, withdrawn at {row['time']} by {row['actor']}{reason}"
         if count > len(rows):
             yield f"  {status}: {count - len(rows)} more"
+    if others := [f"{one['kind']} ({one['count']})" for one in record["changes"] if one["kind"] in kinds.MANUAL]:
+        yield f"THE REPAIR DOES NOT REPEAT these changes, which may have withdrawn access too: {', '.join(others)}."
 
 
 def summarize(record: Mapping[str, Any]) -> list[str]:
