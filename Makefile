@@ -70,7 +70,8 @@ setup: ## only install what the other targets need
 	@tests/tools/setup.sh
 
 lock: setup ## update the locks of the tests, the documentation, and the snapshot agent on the hosts
-	@for lock in 3.11:tests/requirements 3.11:tests/docs.requirements 3.9:roles/vault_snapshot/files/requirements; do \
+	@for lock in 3.11:tests/requirements 3.11:tests/docs.requirements 3.9:roles/vault_snapshot/files/requirements \
+    3.9:roles/vault_snapshot/files/optional; do \
 	    .venv/bin/uv pip compile --no-config --quiet --upgrade --universal --python-version $${lock%:*} --generate-hashes --no-header --no-annotate \
 	        $${lock#*:}.txt --output-file $${lock#*:}.lock || exit 1; \
 	done

@@ -43,7 +43,7 @@
 
     - name: Read the list of snapshots and their manifests
       custodes.security_dr.vault_snapshot_store_info:
-        stores: "{{ [__vault_snapshot_store] }}"
+        stores: "{{ [__vault_snapshot_store] + ([] if '/' in vault_recovery_snapshot | default('') else vault_recovery_other_stores | default([])) }}"
         limit: "{{ vault_snapshot_list_limit | default(35) }}"
       register: __vault_snapshot_list
 

@@ -124,7 +124,8 @@
         - name: Fail if the confirmation is wrong
           ansible.builtin.fail:
             msg: >-
-              The confirmation is not '{{ expected }}'. Nothing was changed. Without a terminal, add -e 'vault_secrets_confirm="{{ expected }}"' with both quotes.
+              The confirmation is not '{{ expected }}'. Nothing was changed.
+              Without a terminal, add -e 'vault_secrets_confirm="{{ expected }}"' with both quotes.
           vars:
             expected: "{{ __vault_secrets_comparison.restorable }} {{ __vault_secrets_comparison.cluster.name }}"
           when: __vault_secrets_confirmation | split != expected | split

@@ -53,7 +53,7 @@
       ansible.builtin.debug:
         msg: "The next step reads the audit log. To follow it: tail -F {{ __vault_lost_window_directory }}/progress.txt"
 
-    - name: Compare the audit log with the restored cluster
+    - name: Compare the audit log with the restored cluster # noqa: jinja[spacing]
       custodes.security_dr.vault_lost_window_review:
         sources: "{{ vault_lost_window_sources | default([]) }}"
         recovery: "{{ omit if __vault_lost_window_has_times else __vault_lost_window_recovery }}"
@@ -106,7 +106,8 @@
         - name: Fail if the confirmation is wrong
           ansible.builtin.fail:
             msg: >-
-              The confirmation is not '{{ expected }}'. Nothing was changed. Without a terminal, add -e 'vault_lost_window_confirm="{{ expected }}"' with both quotes.
+              The confirmation is not '{{ expected }}'. Nothing was changed.
+              Without a terminal, add -e 'vault_lost_window_confirm="{{ expected }}"' with both quotes.
           vars:
             expected: "{{ __vault_lost_window_review.counts.planned }} {{ __vault_lost_window_review.record.cluster.name }}"
           when: __vault_lost_window_confirmation | split != expected | split

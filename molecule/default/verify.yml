@@ -21,7 +21,7 @@
 - name: Verify that the timer restores the snapshot without an operator
   ansible.builtin.import_playbook: verify/restore_test.yml
 
-- name: Delete all data, and recover the cluster from that snapshot
+- name: Remove Vault from the hosts, and rebuild the cluster from its store
   ansible.builtin.import_playbook: verify/total_loss.yml
 
 - name: Verify that the recovery can restart Vault on every node

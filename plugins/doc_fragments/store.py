@@ -12,6 +12,9 @@ class ModuleDocFragment:
     DOCUMENTATION = r"""
 requirements:
   - boto3 (Python library, 1.36 or newer), for V(s3) stores
+  - google-cloud-storage (Python library, 3.1 or newer), for V(gcs) stores
+  - azure-storage-blob and azure-identity (Python libraries), for V(azure) stores
+  - pyrage (Python library), for age encryption
 options:
   stores:
     description:
@@ -24,14 +27,57 @@ options:
       type:
         description:
           - V(filesystem) is a local or mounted directory. V(s3) is a bucket in S3 or in an S3-compatible service.
+          - V(gcs) is a bucket in Google Cloud Storage, and V(azure) is a container in Azure Blob Storage.
+            C(docs/guides/backup-options.md) lists their options.
         type: str
-        choices: [filesystem, s3]
+        choices: [azure, filesystem, gcs, s3]
         required: true
       required:
         description:
           - Whether the backup fails if it cannot write a verified copy to this store. Other modules ignore this option.
         type: bool
         default: true
+      interval_hours:
+        description:
+          - Hours between two copies in this store. By default, the store gets a copy in every run.
+        type: float
+      max_mib_per_second:
+        description:
+          - Limit for the average bandwidth of uploads and downloads. By default, there is no limit.
+        type: int
+      age_recipients:
+        description:
+          - Public age keys. If set, snapshots and most of their manifests are encrypted before they leave the host.
+        type: list
+        elements: str
+      age_identity:
+        description:
+          - Private age key, to read encrypted snapshots. Do not set it on a host that only writes backups.
+        type: str
+      service_account_key:
+        description:
+          - JSON key of a service account, for V(gcs). By default, Application Default Credentials are used.
+        type: str
+      access_token:
+        description:
+          - OAuth access token, for V(gcs).
+        type: str
+      container:
+        description:
+          - Container of an V(azure) store.
+        type: str
+      account_key:
+        description:
+          - Key of the storage account, for V(azure). Without a key or a token, C(DefaultAzureCredential) is used.
+        type: str
+      sas_token:
+        description:
+          - Shared access signature, for V(azure).
+        type: str
+      encryption_scope:
+        description:
+          - Encryption scope with a customer-managed key, for V(azure).
+        type: str
       retention:
         description:
           - Retention policy of this store. After a successful backup, the module deletes every snapshot that none of
@@ -73,7 +119,7 @@ options:
         type: path
       bucket:
         description:
-          - Bucket name of an V(s3) store.
+          - Bucket name of an V(s3) or V(gcs) store.
         type: str
       prefix:
         description:
@@ -89,7 +135,8 @@ options:
         type: str
       endpoint_url:
         description:
-          - URL of the S3-compatible service. Not needed for AWS.
+          - URL of the S3-compatible service. Not needed for AWS or Google.
+          - For V(azure), the URL of the account, such as V(https://example.blob.core.windows.net).
         type: str
       addressing_style:
         description:
@@ -139,6 +186,7 @@ options:
         description:
           - ID of the KMS key for V(aws:kms) encryption. If not set, S3 uses the AWS managed key instead of the bucket's
             default key. To use the default key of the bucket, set O(stores[].server_side_encryption=none).
+          - For V(gcs), the resource name of a Cloud KMS key.
         type: str
       storage_class:
         description:

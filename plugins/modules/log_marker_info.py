@@ -137,6 +137,7 @@ import time
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
@@ -146,7 +147,7 @@ def main() -> None:
         {
             # Ansible logs the module's options on the host, which would create a line with the marker.
             "marker": {"type": "str", "required": True, "no_log": True},
-            "backends": {"type": "list", "elements": "dict", "required": True, "options": backends.BACKEND_SPEC},
+            "backends": {"type": "list", "elements": "dict", "required": True, "options": BACKEND_SPEC},
             "wait": {"type": "float", "default": 30.0},
             "since": {"type": "float"},
             "required": {"type": "bool", "default": True},

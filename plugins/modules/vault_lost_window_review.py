@@ -169,7 +169,7 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.audit.job import JOB_SPEC, review
 from ansible_collections.custodes.security_dr.plugins.module_utils.audit.sources import TYPES
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import BACKEND_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 _SOURCE: dict[str, Any] = {

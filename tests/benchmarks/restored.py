@@ -87,8 +87,9 @@ def measure_secrets(lab: Lab, count: int) -> Iterator[Row]:
     options = {**live, **node, "stores": [store], "directory": str(directory / "out"), "max_requests_per_second": 0}
     ours = run_module(directory, "vault_secrets_compare", {**options, "paths": ["secret/"]})
     restore = run_module(directory, "vault_secrets_compare", {**options, "paths": ["secret/dr/canary"]})
+    # The first pass stands for the restored node, which has the same data and an empty cache.
+    cluster.restart()
     started = time.monotonic()
-    # The live cluster stands in for the restored node, which has the same data.
     send(cluster, "GET", [f"secret/metadata/{name}" for name in names] * 2)
     bare = time.monotonic() - started
     note(f"{ours.seconds:.1f} s, of which {restore.seconds:.1f} s for the restore; bare client: {bare:.1f} s")

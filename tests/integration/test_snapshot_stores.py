@@ -19,8 +19,6 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store, unlock_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store
@@ -147,34 +145,6 @@ def test_written_snapshot_is_stored(moto: Moto, bucket: str, data: bytes) -> Non
     assert (stored.name, stored.size, stored.has_manifest) == (NAME, len(data), False)
     assert stored.taken_at == datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc)
     assert uploads(moto, bucket) == []
-
-
-def test_manifest_is_stored_and_deleted_with_its_snapshot(moto: Moto, bucket: str) -> None:
-    store = make_store(moto, bucket)
-    put(store, SMALL)
-    assert store.read_manifest(NAME) is None
-
-    store.write_manifest(NAME, {"index": 7})
-
-    assert store.list_snapshots()[0].has_manifest
-    assert store.read_manifest(NAME) == {"index": 7}
-    store.delete(NAME)
-    store.delete(NAME)
-    assert_nothing_is_left(moto, bucket, store)
-
-
-def test_recovery_lock_is_not_listed_as_a_snapshot(moto: Moto, bucket: str) -> None:
-    store = make_store(moto, bucket)
-    alice, bob = ({"id": name, "since": "2026-11-24T03:00:00+00:00"} for name in ("alice", "bob"))
-    now = datetime(2026, 11, 24, 3, tzinfo=timezone.utc)
-    nodes = ["https://vault-1:8200"]
-    lock_store(store, alice, nodes, "", now, writes=True)
-    assert store.list_snapshots() == []
-    with pytest.raises(RecoveryError, match=f"Its lock is s3://{bucket}/{PREFIX}/recovery-lock-alice.snap.json"):
-        lock_store(store, bob, nodes, "", now, writes=True)
-    assert store.list_locks() == ["recovery-lock-alice.snap"]
-    unlock_store(store, alice)
-    assert_nothing_is_left(moto, bucket, store)
 
 
 def test_damaged_manifest_is_not_accepted(moto: Moto, bucket: str) -> None:

@@ -337,6 +337,9 @@ LOKI = Built("loki", "Loki", "github.com/grafana/loki/v3/cmd/loki", "3 to 5 minu
 STEP_CA = Built(
     "step-ca", "step-ca", "github.com/smallstep/certificates/cmd/step-ca", "1 to 3 minutes", flags=_QUICK_BUILD
 )
+FAKE_GCS = Built(
+    "fake-gcs-server", "fake-gcs-server", "github.com/fsouza/fake-gcs-server", "1 to 3 minutes", flags=_QUICK_BUILD
+)
 _ALERTMANAGER = "github.com/prometheus/alertmanager/cmd"
 ALERTMANAGER = BuiltFromAlertmanager(
     "alertmanager-current", "Alertmanager", f"{_ALERTMANAGER}/alertmanager", "2 to 5 minutes", flags=_QUICK_BUILD
@@ -374,6 +377,7 @@ PROGRAMS: dict[str, Program] = {
     "seaweedfs": SEAWEEDFS,
     "alertmanager": ALERTMANAGER,
     "amtool": AMTOOL,
+    "fake-gcs-server": FAKE_GCS,
 }
 
 PRODUCTS = {"vault": "Vault", "openbao": "OpenBao"}

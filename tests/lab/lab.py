@@ -16,6 +16,7 @@ from pathlib import Path
 from types import TracebackType
 
 from .cloud import Moto
+from .emulators import Azurite, FakeGcs
 from .loki import Loki
 from .pki import Authority
 from .postgres import Postgres
@@ -59,6 +60,22 @@ class Lab:
         self._stops.append(moto.stop)
         moto.start()
         return moto
+
+    @cached_property
+    def gcs(self) -> FakeGcs:
+        """An emulator of Google Cloud Storage, started on first use."""
+        emulator = FakeGcs(self.directory / "gcs", self.authority)
+        self._stops.append(emulator.kill)
+        emulator.start()
+        return emulator
+
+    @cached_property
+    def azure(self) -> Azurite:
+        """An emulator of Azure Blob Storage, started on first use."""
+        emulator = Azurite(self.directory / "azure", self.authority)
+        self._stops.append(emulator.kill)
+        emulator.start()
+        return emulator
 
     @cached_property
     def postgres(self) -> Postgres:

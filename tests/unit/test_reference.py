@@ -21,6 +21,7 @@ REFERENCE = ROOT / "docs" / "reference"
 
 
 def test_documented_metrics_match_the_exported_metrics() -> None:
+    audit = {"primary": {"found": True, "log_raw": False}}
     run_metrics, destination_metrics = (
         dict.fromkeys(snapshot._RUN_METRICS, 1),
         {**dict.fromkeys(snapshot._DESTINATION_METRICS, 1), "previous_generations": [[ROOT / "old.snap"]]},
@@ -38,7 +39,7 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
         + detection.render(report, 1.0)
         + record.render_metrics([])
         + recovery.render_metrics({"status": "failed", "nodes": []}, 1.0)
-        + canary.render_metrics({"name": "a", "failed_step": None, "steps": {"login": 1}}, ["login"])
+        + canary.render_metrics({"name": "a", "failed_step": None, "steps": {"login": 1}, "audit": audit}, ["login"])
         + restore_test.render_metrics({"result": "passed", "last_passed": 1, "seconds": 1})
     )
     recorded_names = [rule["record"] for rule in read_rules() if "record" in rule]

@@ -238,7 +238,11 @@ def test_plugins_run_on_python_3_9() -> None:
 def test_execution_environment_provides_all_plugin_imports() -> None:
     requirements = (ROOT / "meta" / "ee-requirements.txt").read_text(encoding="utf-8").split()
     # boto3 and requests install botocore and urllib3; ansible-core installs jinja2, markupsafe and yaml.
-    import_names = {"pyOpenSSL": "OpenSSL"}
+    import_names = {"pyOpenSSL": "OpenSSL", "google-cloud-storage": "google", "azure-storage-blob": "azure"}
+    requirements += [
+        *(ROOT / "meta" / "optional-requirements.txt").read_text(encoding="utf-8").split(),
+        "google_crc32c",
+    ]
     packages = [re.split(r"[<>=~!]", line)[0] for line in requirements]
     provided_packages = {import_names.get(package, package) for package in packages} | {
         "botocore",

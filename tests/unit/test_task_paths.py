@@ -44,11 +44,14 @@ REVIEWED_PATHS = {
     "tempfile or safe_directory created a private directory.": (
         "__ca_rotation_directory",
         "__ca_rotation_state_file",
+        "__configuration_local.path",
+        "__configuration_remote.path",
         "__dr_drill_miner_directory.path",
         "__vault_escrow_directory.path",
         "__vault_server_unpack.path",
         "__vault_snapshot_build_directory.path",
     ),
+    "The host is new, and safe_directory has given the directory to root.": ("__rebuild_plugin.dest",),
     "tempfile creates an unpredictable name exclusively.": ("dr_drill_host_detection_directory",),
     "make_work_directory refuses a directory that another user controls.": ("__vault_recovery_directory",),
     "The operator chose the path on the controller.": (

@@ -13,6 +13,7 @@ from unit.test_skeleton import COLLECTION, MODULES, ROOT, fragments, tasks
 
 # These tasks need a login. The operator or the role sets it with module_defaults or with a dictionary of options.
 NEEDS_LOGIN = {
+    "roles/vault_server/tasks/upgrade_snapshot.yml": {"vault_raft_snapshot"},
     "playbooks/review_lost_window.yml": {"vault_lost_window_review", "vault_lost_window_repair"},
     "playbooks/recover_vault_secrets.yml": {"vault_secrets_compare", "vault_secrets_restore"},
     "playbooks/snapshot_vault.yml": {"vault_raft_snapshot"},

@@ -103,7 +103,7 @@ def test_only_the_reader_parses_json() -> None:
             is_alias = isinstance(item, ast.alias) and item.name == "json" and item.asname
             if (is_parser or is_file_parser or is_import or is_alias) and ast.unparse(item) != "options.json":
                 found.append(f"{path.name}: {ast.unparse(item)}")
-    assert sorted(found) == ["untrusted.py: json.loads"]
+    assert sorted(found) == ["untrusted.py: json.JSONDecoder", "untrusted.py: json.loads"]
 
 
 def test_reader_rejects_invalid_documents() -> None:

@@ -1,44 +1,95 @@
 ---
+- name: Add a plugin directory
+  hosts: vault
+  gather_facts: false
+  any_errors_fatal: true
+  become: true
+  tasks:
+    # The running nodes do not need the setting, so this changes only the files that the role has written.
+    - name: Add a file in place of a plugin
+      ansible.builtin.raw: |
+        mkdir -p /usr/local/lib/vault-plugins && echo plugin > /usr/local/lib/vault-plugins/example
+        echo 'plugin_directory = "/usr/local/lib/vault-plugins"' >> /etc/vault.d/vault.hcl
+        sed -i 's|extra_config": ""|extra_config": "plugin_directory = \\"/usr/local/lib/vault-plugins\\""|' /etc/custodes/vault-server.json
+      changed_when: true
+
+- name: Create an age key
+  hosts: localhost
+  gather_facts: false
+  tasks:
+    - name: Generate the private and the public key
+      ansible.builtin.command:
+        argv: ["{{ ansible_playbook_python }}", -c, "import pyrage; print(key := pyrage.x25519.Identity.generate(), key.to_public())"]
+      changed_when: false
+      register: age
+
+- name: Save the configuration
+  ansible.builtin.import_playbook: ../../../playbooks/back_up_configuration.yml
+  vars:
+    vault_recovery_store: "{{ lab_bucket_store }}"
+    configuration_age_recipients: "{{ hostvars['localhost'].age.stdout.split()[1:] }}"
+
 - name: Destroy the cluster
   hosts: vault
   gather_facts: false
   any_errors_fatal: true
   become: true
   tasks:
-    - name: Stop Vault and delete its data
-      ansible.builtin.raw: systemctl stop vault && rm -r /opt/vault/data
+    - name: Remove Vault with its data, configuration, certificates and plugins
+      ansible.builtin.raw: |
+        systemctl disable --now vault && userdel vault &&
+          rm -r /opt/vault /etc/vault.d /etc/custodes /usr/local/bin/vault /usr/local/lib/vault-* /etc/systemd/system/vault.service /var/log/vault
       changed_when: true
 
-# One node is enough to prove that the role starts a node that lost its data.
-- name: Start the other empty nodes without the role
-  hosts: vault[1:]
+# The second inventory has only the hosts, and none of the variables of vault_server.
+- name: Rebuild the cluster from its store
+  hosts: localhost
   gather_facts: false
   any_errors_fatal: true
-  become: true
-  tasks:
-    - name: Recreate the data directory and start Vault
-      ansible.builtin.raw: install -d -o vault -g vault -m 0700 /opt/vault/data && systemctl start vault
-      changed_when: true
-
-- name: Deploy Vault on the first empty node
-  hosts: vault[0]
-  gather_facts: false
-  any_errors_fatal: true
-  become: true
-  tasks:
-    - name: Run the role on a node without data
-      ansible.builtin.include_role:
-        name: custodes.security_dr.vault_server
-
-- name: Recover the cluster from the newest snapshot
-  ansible.builtin.import_playbook: ../../../playbooks/recover-vault.yml
+  environment:
+    ANSIBLE_FORCE_COLOR: "false"
   vars:
-    vault_recovery_snapshot: latest
-    vault_recovery_store: "{{ lab_bucket_store }}"
-    vault_recovery_directory: "{{ lab_directory }}/recovery"
-    vault_recovery_ca_cert: "{{ lab_ca_file }}"
-    vault_recovery_key_shares: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).recovery_keys_b64 }}"
-    vault_recovery_canaries: [secret/dr/canary]
+    command:
+      - "{{ ansible_playbook_python | dirname }}/ansible-playbook"
+      - --inventory={{ ansible_inventory_sources | select('search', 'inventory.json') | first }}
+      - --extra-vars=@{{ lab_directory }}/rebuild.json
+      - "{{ playbook_dir }}/../../../playbooks/rebuild_vault.yml"
+    keys: !unsafe '{"vault_server_tls_key": "{{ lab_key_file }}", "vault_server_environment": "{{ lab_aws }}"}'
+  tasks:
+    - name: Write the operator's variables
+      ansible.builtin.copy:
+        content: "{{ variables | to_json }}"
+        dest: "{{ lab_directory }}/rebuild.json"
+        mode: "0600"
+      vars:
+        variables:
+          vault_recovery_store: "{{ lab_bucket_store }}"
+          vault_recovery_age_identity: "{{ age.stdout.split()[0] }}"
+          vault_recovery_directory: "{{ lab_directory }}/recovery"
+          vault_recovery_key_shares: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).recovery_keys_b64 }}"
+          vault_recovery_canaries: [secret/dr/canary]
+
+    - name: Verify that the playbook names the missing keys first
+      ansible.builtin.command:
+        argv: "{{ command }}"
+      changed_when: false
+      register: refused
+      failed_when: refused.rc == 0 or 'vault_server_tls_key' not in refused.stdout or 'No host was changed' not in refused.stdout + refused.stderr
+
+    - name: Run the playbook with the keys
+      ansible.builtin.command:
+        argv: "{{ command + ['--extra-vars', keys] }}"
+      changed_when: true
+
+- name: Verify the plugin
+  hosts: vault
+  gather_facts: false
+  any_errors_fatal: true
+  become: true
+  tasks:
+    - name: Check the file and its setting
+      ansible.builtin.raw: grep -x plugin /usr/local/lib/vault-plugins/example && grep plugin_directory /etc/vault.d/vault.hcl
+      changed_when: false
 
 - name: Verify the recovered data
   hosts: localhost

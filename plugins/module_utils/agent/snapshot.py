@@ -25,7 +25,7 @@ OK, FAILED = 0, 1
 
 
 class Snapshot:
-    """Take a verified snapshot of Vault and store it in every destination, as custodes-snapshot.service does."""
+    """Take a verified snapshot of Vault and store it in every destination, or use the stored snapshots."""
 
     name = "snapshot"
 
@@ -33,6 +33,14 @@ class Snapshot:
     def add_arguments(parser: argparse.ArgumentParser) -> None:
         """Add this command's options."""
         mode = parser.add_mutually_exclusive_group(required=True)
+        mode.add_argument("action", nargs="?", choices=("list", "verify", "fetch", "diff"), help="use stored snapshots")
+        parser.add_argument("names", nargs="*", metavar="SNAPSHOT", help="latest, previous, a name or a time")
+        parser.add_argument(
+            "--store", action="append", default=[], help="directory, s3://… or gs://… instead of the configured stores"
+        )
+        parser.add_argument("--identity", metavar="FILE", help="private age key")
+        parser.add_argument("--dest", metavar="PATH", help="target of fetch, or temporary directory of verify and diff")
+        parser.add_argument("--limit", type=int, default=20, help="rows of list (default: %(default)s)")
         mode.add_argument("--once", action="store_true", help="take one snapshot now")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
         mode.add_argument(
@@ -55,6 +63,12 @@ class Snapshot:
 
             site.main()
         # Each command imports its own dependencies: detection must run without hvac.
+        if options.action:
+            from . import snapshot_tools  # noqa: PLC0415
+
+            return snapshot_tools.run(options, environ, out)
+        if options.store:
+            raise ConfigError("--store is only for list, verify, fetch and diff. A backup uses the configured stores.")
         from ..notify import heartbeat  # noqa: PLC0415
         from ..snapshot import job  # noqa: PLC0415
         from ..snapshot.settings import Settings  # noqa: PLC0415

@@ -50,7 +50,7 @@ def list_spellings(cluster: RestoredCluster, kind: str, scope: str) -> Iterator[
     """Yield each value by which a request can name an object in the scope, with the object's name."""
     if kind == ENTITY:
         for entity_id, name in list_entities(cluster, scope).items():
-            yield from ((text, entity_id) for text in {entity_id, name, name.lower(), name.upper(), name.title()})
+            yield from ((text, entity_id) for text in (entity_id, name, name.lower(), name.upper(), name.title()))
         return
     directory = {TOKEN: "auth/token/accessors", SECRET_ID: "secret-id", CERTIFICATE: "certs"}[kind]
     names = cluster.list_keys(scope + directory)

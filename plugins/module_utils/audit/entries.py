@@ -10,7 +10,6 @@ An entry of a device with ``log_raw`` contains live tokens and secrets. A value 
 from __future__ import annotations
 
 import hashlib
-import json
 import os
 import re
 from collections.abc import Iterator, Mapping
@@ -18,6 +17,7 @@ from datetime import datetime
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional, Union
 
+from ..host.untrusted import load_object_at
 from ..logs.search_queries import MESSAGE_FIELDS
 
 HMAC = re.compile(r"hmac-sha256:[0-9a-f]{64}")
@@ -30,7 +30,6 @@ _ENTRY_START = re.compile(r'\{"(?:auth|time|request|error)":')
 _MESSAGES = (*MESSAGE_FIELDS, "line")
 _FIELDS = {"time", "type", "auth", "request", "response", "error", "forwarded", "forwarded_from"}
 _DIGEST_KEY = os.urandom(32)
-_DECODER = json.JSONDecoder(strict=False)
 _EMPTY: Mapping[str, Any] = {}
 
 
@@ -131,12 +130,7 @@ def _decode(line: str) -> Mapping[str, Any]:
     if "operation" not in line and "hmac-sha256" not in line:
         return _EMPTY
     for start in _find_starts(line):
-        try:
-            # load_json is several times slower. The caller reads only a few fields, by their types.
-            document = _DECODER.raw_decode(line, start)[0]
-        except (ValueError, RecursionError):
-            continue
-        if isinstance(document, dict):
+        if (document := load_object_at(line, start)) is not None:
             return document
     if _ENTRY_START.search(line) or "hmac-sha256" in line:
         raise CutLineError

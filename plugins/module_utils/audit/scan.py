@@ -11,8 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any, NamedTuple
 
-from ..canary.settings import MARK
-from ..vault.audit import MARKER_FIELD
+from ..vault.audit import CANARY, MARKER_FIELD
 from . import kinds
 from .cluster import RestoredCluster
 from .entries import HMAC, CutLineError, Entry, get_digest, get_object, get_text, list_pairs, parse_entry
@@ -190,13 +189,13 @@ class Scan:
         if not coverage.is_raw and "client_token" in request:
             coverage.is_raw = get_digest(request, "client_token").startswith("clear:")
         path = request.get("path")
-        if not (entry.is_response and isinstance(path, str) and (MARK in path or "audit-hash/" in path)):
+        if not (entry.is_response and isinstance(path, str) and (CANARY in path or "audit-hash/" in path)):
             return
         mount = self.cluster.mounts.get(get_text(request, "mount_point") or self.cluster.find_mount(path[:1024]))
         if entry.has_failed or not mount or request.get("mount_accessor", mount.accessor) != mount.accessor:
             return
         sent = get_object(request, "data")
-        is_canary = mount.type in ("kv", "kv1") and request.get("operation") == "read" and MARK in path.split("/")
+        is_canary = mount.type in ("kv", "kv1") and request.get("operation") == "read" and CANARY in path.split("/")
         if is_canary and (marker := get_digest(sent, MARKER_FIELD)):
             coverage.minutes.add(int(entry.time // 60))
             coverage.devices.add(self.cluster.markers.get(marker, UNKNOWN_DEVICE))

@@ -100,7 +100,7 @@ class Source(NamedTuple):
 
 def build_sources(options: Sequence[Mapping[str, Any]]) -> list[Source]:
     """Return the sources for the items of an option. Raises LogsError."""
-    sources = []
+    sources: list[Source] = []
     for item in options:
         values = {name: value for name, value in item.items() if value is not None}
         match = values.pop("match", {})

@@ -15,10 +15,8 @@ from ..audit.sources import Source, build_sources
 from ..errors import ConfigError
 from ..notify import heartbeat
 from ..vault import auth
+from ..vault.audit import CANARY
 from ..vault.connection import Connection
-
-MARK = "custodes-canary"
-"""Path segment that identifies the canary in the audit log."""
 
 LATE_RESPONSE_SECONDS = 20.0
 """Read timeout. It is longer than a step, so that the canary can still revoke a lease that arrives late."""
@@ -85,9 +83,9 @@ def _check_texts(texts: Mapping[str, Any]) -> None:
             raise ConfigError(f"The configuration needs the option '{name}'.")
         if value and name.endswith("_path") and not _PATH.fullmatch(value):
             raise ConfigError(f"Configuration option '{name}' is not a valid Vault path. Use the form MOUNT/NAME.")
-        if value and name in ("read_path", "write_path") and MARK not in value.split("/"):
+        if value and name in ("read_path", "write_path") and CANARY not in value.split("/"):
             raise ConfigError(
-                f"Configuration option '{name}' is {value}, but one segment of the path must be '{MARK}'. That "
+                f"Configuration option '{name}' is {value}, but one segment of the path must be '{CANARY}'. That "
                 "segment identifies the canary in the audit log, and keeps it away from other secrets."
             )
     if texts["certificate_path"] and not (

@@ -14,13 +14,13 @@ from urllib.parse import quote
 from ..errors import CustodesError
 from ..host.untrusted import check_types
 from ..vault import auth
-from ..vault.audit import MARKER, MARKER_FIELD
+from ..vault.audit import CANARY, MARKER, MARKER_FIELD
 from ..vault.client import VaultClient
 from ..vault.errors import VaultApiError
-from .settings import MARK, Settings
+from .settings import Settings
 
 _BATCH_PREFIXES = ("hvb.", "b.")
-_OWNER = {"owner": MARK}
+_OWNER = {"owner": CANARY}
 
 
 class CanaryError(CustodesError):
@@ -76,13 +76,13 @@ class Steps:
         values = self._read_values(data_path, metadata_path)
         version = metadata.get("current_version") or 0
         # An operator can undelete a deleted version, so a path with only deleted versions is not free.
-        is_own = set(values) == {MARK} if values else not version or metadata.get("custom_metadata") == _OWNER
+        is_own = set(values) == {CANARY} if values else not version or metadata.get("custom_metadata") == _OWNER
         if not is_own:
             raise CanaryError(
                 f"{path} holds a secret that the canary did not write. Nothing was written. Set write_path to an "
                 "unused path."
             )
-        body: dict[str, Any] = {MARK: str(time.time())}
+        body: dict[str, Any] = {CANARY: str(time.time())}
         if metadata_path:
             if metadata.get("max_versions") != 1 or metadata.get("custom_metadata") != _OWNER:
                 self._client.request("POST", metadata_path, json={"max_versions": 1, "custom_metadata": _OWNER})

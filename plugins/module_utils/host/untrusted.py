@@ -25,6 +25,7 @@ MAX_DIGITS = 300
 MAX_TIME = 2**37
 """Upper limit of Unix times, in the year 6325. Date arithmetic with a smaller time does not overflow."""
 
+_DECODER = json.JSONDecoder(strict=False)
 _MAX_LINE_BYTES = 64 * 1024
 _TYPE_NAMES = {
     dict: "an object",
@@ -71,6 +72,18 @@ def load_json(
         raise DataError(str(error)) from error
     check_types(value, schema)
     return value
+
+
+def load_object_at(text: str, start: int) -> dict[str, Any] | None:
+    """Return the JSON object that starts at an index of a text with a limited length, or None.
+
+    This is several times faster than `load_json`, and checks nothing. Read only single fields, each by its type.
+    """
+    try:
+        value = _DECODER.raw_decode(text, start)[0]
+    except (ValueError, RecursionError):
+        return None
+    return value if isinstance(value, dict) else None
 
 
 def check_value_count(data: bytes | str) -> None:

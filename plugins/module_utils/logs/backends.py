@@ -316,19 +316,6 @@ TYPES: Mapping[str, Callable[[Backend, str, float], bool]] = {
 - file: url is the file path.
 """
 
-BACKEND_SPEC: dict[str, Any] = {
-    "name": {"type": "str", "required": True},
-    "type": {"type": "str", "choices": [*TYPES], "required": True},
-    "url": {"type": "str", "required": True},
-    "query": {"type": "str", "default": ""},
-    "user": {"type": "str"},
-    "password": {"type": "str", "no_log": True},
-    "token": {"type": "str", "no_log": True},
-    "tenant": {"type": "str"},
-    "ca_cert": {"type": "path"},
-    "timeout": {"type": "float", "default": 10.0},
-}
-
 
 def call_api(backend: Backend, method: str, path: str, body: Any = None) -> Any:
     """Send a request to a backend, and return the parsed response. Raises LogsError."""

@@ -151,7 +151,8 @@ def plan(inputs: PlanInputs) -> Plan:
         if reachable_urls
         else (
             "No node is responding. If the nodes still have their data, start Vault there. If you are certain that all "
-            "data is lost, start Vault on new nodes with empty data directories, and run the playbook again."
+            "data is lost, start Vault on new nodes with empty data directories, and run the playbook again. "
+            "If you have a configuration snapshot, the playbook rebuild_vault does both on bare hosts."
         )
         + seal_startup_advice(snapshot_seal, known_product(manifest))
     )

@@ -327,7 +327,7 @@ def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datet
         )
         manifest = snapshot["manifest"] or {}
         status = "escrow" if manifest.get("escrow_of") else "verified" if snapshot["verified"] else "no manifest"
-        if snapshot["verified"] and manifest.get("size") != snapshot["size"]:
+        if snapshot["verified"] and snapshot["size"] not in (manifest.get("size"), manifest.get("stored_size")):
             status = "wrong size"
         status = "unreadable manifest" if snapshot["problem"] else "flagged" if snapshot["flagged"] else status
         status += f", restore test {snapshot['restore_test']['result']}" if snapshot["restore_test"] else ""

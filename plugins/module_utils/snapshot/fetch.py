@@ -328,6 +328,8 @@ def _check_manifest(manifest: dict[str, Any] | None, info: SnapshotInfo) -> None
 def _download_if_needed(fetched: FetchResult, check: bool) -> None:
     """Download the chosen copy unless the file already has the same content."""
     path, manifest = fetched.path, fetched.manifest
+    if "age" in (manifest or {}):
+        raise _RejectedError("it is encrypted with age. Set the store's option age_identity to the private key")
     # The reason for a flag may have made the manifest too large for the restore.
     check_fields(manifest or {}, f"{fetched.copy.entry.name}.json")
     if manifest is not None and path.is_file():

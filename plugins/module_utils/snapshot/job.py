@@ -102,7 +102,7 @@ def run_job(
         report.fail(error)
         path = Settings.metrics_path(config)
         if path and not check:
-            _write_metrics(report, _load_previous_state(config), [], path, now())
+            _write_metrics(report, _load_previous_state(config), [], path, now(), str(config.get("name") or ""))
         return report
     run = _Run(settings, environ, started, report, client)
     if check:
@@ -154,6 +154,9 @@ class _Run:
             self.state = load(self.settings.state_directory)
         except FileError as error:
             self.report.warnings.append(f"{error} The state was reset.")
+        self.uploads = [
+            one for one in self.uploads if self.state.is_due(one.label, one.destination.interval, self.started)
+        ]
 
     def attempt(self, check: bool = False) -> None:
         """Run the backup and record its result in the report."""
@@ -355,7 +358,7 @@ class _Run:
         except FileError as error:
             report.warnings.append(str(error))
         if self.settings.metrics_file:
-            _write_metrics(report, state, self.uploads, self.settings.metrics_file, ended)
+            _write_metrics(report, state, self.uploads, self.settings.metrics_file, ended, self.settings.name)
 
 
 def _load_previous_state(config: Mapping[str, Any]) -> State:
@@ -365,27 +368,9 @@ def _load_previous_state(config: Mapping[str, Any]) -> State:
     return State()
 
 
-def _write_metrics(report: Report, state: State, uploads: list[Upload], path: Path, ended: datetime) -> None:
-    last_manifest = state.last_snapshot or {}
-    values = {
-        "last_success_timestamp_seconds": state.last_success,
-        "last_run_timestamp_seconds": ended.timestamp(),
-        "duration_seconds": report.duration,
-        "size_bytes": last_manifest.get("size"),
-        "index": last_manifest.get("index"),
-        "product": last_manifest.get("product"),
-        "version": last_manifest.get("vault_version"),
-        "keys": sum(last_manifest["key_counts"].values()) if last_manifest else None,
-    }
-    by_destination: list[tuple[str, Mapping[str, Any]]] = []
-    for upload in uploads:
-        stats: dict[str, Any] = {"kept": upload.kept, "previous_generations": upload.previous_generations}
-        if report.result != "skipped":
-            stats.update(verified=upload.verified, destination_success=upload.verified and not upload.prune_problem)
-            stats.update(pruned=len(upload.pruned))
-        by_destination.append((upload.label, stats))
+def _write_metrics(report: Report, state: State, uploads: list[Upload], path: Path, ended: datetime, name: str) -> None:
     try:
-        textfile.write(path, metrics.render(report.result, values, by_destination))
+        textfile.write(path, metrics.describe_run(report.result, report.duration, state, uploads, ended, name))
     except FileError as error:
         report.warnings.append(f"Cannot write the metrics of this run: {error}")
 

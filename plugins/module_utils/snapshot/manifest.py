@@ -249,7 +249,7 @@ def _format_value(value: object) -> str:
 _TEXT = (_is_text, f"a line of at most {_MAX_TEXT_LENGTH} characters")
 _NUMBER = (_is_number, "a 64-bit integer")
 _FIELDS: Mapping[str, tuple[Callable[[object], bool], str]] = {
-    **dict.fromkeys(("format", "index", "term", "size"), _NUMBER),
+    **dict.fromkeys(("format", "index", "term", "size", "stored_size"), _NUMBER),
     **dict.fromkeys(("name", "cluster_name", "cluster_id", "vault_version", "seal_type", "seal_key_id"), _TEXT),
     **dict.fromkeys(("node", "sha256", "product"), _TEXT),
     "taken_at": (_is_time, "an ISO 8601 timestamp with a time zone"),

@@ -6,9 +6,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from datetime import datetime
 from typing import Any
 
 from ..host.textfile import Family, render_gauges
+from .backup import Upload
+from .state import State
 
 RESULTS = ("success", "failed", "flagged", "skipped")
 
@@ -29,7 +32,34 @@ _DESTINATION_METRICS = {
 }
 
 
-def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
+def describe_run(
+    result: str, duration: float, state: State, uploads: Sequence[Upload], ended: datetime, name: str
+) -> str:
+    """Return the content of the metrics file after a run that took `duration` seconds. See `render`."""
+    last_manifest = state.last_snapshot or {}
+    values = {
+        "last_success_timestamp_seconds": state.last_success,
+        "last_run_timestamp_seconds": ended.timestamp(),
+        "duration_seconds": duration,
+        "size_bytes": last_manifest.get("size"),
+        "index": last_manifest.get("index"),
+        "product": last_manifest.get("product"),
+        "version": last_manifest.get("vault_version"),
+        "keys": sum(last_manifest["key_counts"].values()) if last_manifest else None,
+    }
+    by_destination: list[tuple[str, Mapping[str, Any]]] = []
+    for upload in uploads:
+        stats: dict[str, Any] = {"kept": upload.kept, "previous_generations": upload.previous_generations}
+        if result != "skipped":
+            stats.update(verified=upload.verified, destination_success=upload.verified and not upload.prune_problem)
+            stats.update(pruned=len(upload.pruned))
+        by_destination.append((upload.label, stats))
+    return render(result, values, by_destination, name)
+
+
+def render(
+    result: str, values: Mapping[str, Any], destinations: Sequence[tuple[str, Mapping[str, Any]]], vault: str = ""
+) -> str:
     """Return the content of the metrics file.
 
     Args:
@@ -38,6 +68,7 @@ def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[
             Values that are None or missing are omitted.
         destinations: label and values of each destination. The keys are those of _DESTINATION_METRICS, plus
             ``previous_generations``.
+        vault: value of the label ``vault`` on every sample. If it is empty, there is no such label.
     """
     families: list[Family] = [(name, text, [({}, values.get(name))]) for name, text in _RUN_METRICS.items()]
     result_samples = [({"result": outcome}, int(outcome == result)) for outcome in RESULTS]
@@ -54,4 +85,6 @@ def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[
         for snapshots in stats.get("previous_generations", ())
     ]
     families.append(("with_previous_keys", "Number of snapshots that need previous key shares or seal keys.", previous))
+    if vault:
+        families = [(name, text, [({**x, "vault": vault}, y) for x, y in samples]) for name, text, samples in families]
     return render_gauges("vault_snapshot_", families)

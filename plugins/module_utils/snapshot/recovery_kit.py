@@ -20,6 +20,8 @@ MAX_BUNDLE_BYTES = 4 * 2**20
 _BACKUP_ONLY_OPTIONS = {
     "required",
     "retention",
+    "interval_hours",
+    "max_mib_per_second",
     "vault_region",
     "on_missing_protection",
     "object_lock_mode",
@@ -125,5 +127,5 @@ def _collect_warnings(store: Mapping[str, Any]) -> Iterator[str]:
         )
     elif "session_token" in store:
         yield "The bucket's session token will expire. Replace the credentials in recovery.yml with permanent ones."
-    elif "secret_key" not in store:
-        yield "The backup uses the AWS role or profile of this host. The controller needs its own access to the bucket."
+    elif not store.keys() & {"secret_key", "service_account_key", "account_key", "sas_token"}:
+        yield "The backup uses the role or profile of this host. The controller needs its own access to the bucket."

@@ -33,6 +33,7 @@ _NUMERIC_OPTIONS = {
 """Default and minimum of each option."""
 
 _KNOWN_OPTIONS = {
+    "name",
     "vault",
     "destinations",
     "state_directory",
@@ -52,11 +53,13 @@ class Destination:
     Attributes:
         required: whether the run fails if this store does not get a verified copy.
         retention: retention rules. If None, no snapshot is deleted.
+        interval: seconds between two copies. With 0, the store gets a copy in every run.
     """
 
     store: Store
     required: bool = True
     retention: Retention | None = None
+    interval: float = 0
 
 
 @dataclass(frozen=True)
@@ -78,6 +81,7 @@ class Settings:
         seal_key_id: seal key ID to record in the manifest. Vault does not report it.
         recovery_role: path of the AppRole used to log in during a recovery. The manifest records the age of its secret
             IDs.
+        name: name of the cluster in the metrics, if this host backs up several clusters.
     """
 
     vault: Mapping[str, Any]
@@ -93,6 +97,7 @@ class Settings:
     accept_flagged: bool
     seal_key_id: str | None
     recovery_role: str | None
+    name: str = ""
 
     @classmethod
     def from_config(cls, config: Mapping[str, Any], environ: Mapping[str, str]) -> Settings:
@@ -120,6 +125,7 @@ class Settings:
             metrics_file=cls.metrics_path(config),
             only_on_leader=bool(config.get("only_on_leader")),
             accept_flagged=bool(config.get("accept_flagged")),
+            name=str(config.get("name") or ""),
             seal_key_id=config.get("seal_key_id"),
             recovery_role=check_role_path(config["recovery_role"]) if config.get("recovery_role") else None,
             **{name: _read_number(config, name) for name in _NUMERIC_OPTIONS},
@@ -146,14 +152,20 @@ def _parse_destinations(entries: Any) -> list[Destination]:
         raise ConfigError("The configuration has no destination. Add one, with its type, to the destinations option.")
     destinations = []
     for options in entries:
-        rule = options.get("retention")
+        rule, hours = options.get("retention"), options.get("interval_hours") or 0
+        if isinstance(hours, bool) or not isinstance(hours, (int, float)) or not hours >= 0:
+            raise ConfigError(f"The option interval_hours is {hours!r}, but must be a positive number.")
         destinations.append(
             Destination(
                 store=open_store(options),
                 required=options.get("required") is not False,
                 retention=Retention.from_options(rule) if rule else None,
+                interval=hours * 3600,
             )
         )
+    intervals = [destination.interval for destination in destinations]
+    if any(intervals) and not any(one.required and not one.interval for one in destinations):
+        raise ConfigError("One required destination must get every snapshot. Remove its option interval_hours.")
     labels = [destination.store.label for destination in destinations]
     duplicates = sorted({label for label in labels if labels.count(label) > 1})
     if duplicates:

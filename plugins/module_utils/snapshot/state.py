@@ -6,12 +6,14 @@
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass, field
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 from ..host.files import FileError, read_own_json, write_json
 from ..host.untrusted import DataError, check_types
 from .manifest import check_fields
+from .names import time_in_name
 
 STATE = "state.json"
 MAX_OWN_SNAPSHOTS = 10_000
@@ -47,6 +49,12 @@ class State:
         own_names = set(self.own_snapshots[label])
         newest = {**self.own_generations.get(label, {}), manifest["passport"]["key_generation"]: manifest["name"]}
         self.own_generations[label] = {key: name for key, name in newest.items() if key and name in own_names}
+
+    def is_due(self, label: str, interval: float, now: datetime) -> bool:
+        """Return whether this host's last copy in a destination is about `interval` seconds old, or older."""
+        last = time_in_name("".join(self.own_snapshots.get(label, ())[-1:]))
+        # A timer does not start at exactly the same second every time.
+        return last is None or not 0 <= (now - last).total_seconds() < interval - min(3600, interval / 10)
 
     def read_back_is_due(self, every: int) -> bool:
         """Return whether this run downloads all copies for verification. Always False if `every` is 0."""

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from .archive import SnapshotReader
 from .errors import RefusedError, SnapshotError, StoreError
 from .stores.base import Store
+from .stores.encrypted import EncryptedStore
 
 
 def verify_copy(store: Store, name: str, sha256: str, read_back: bool) -> str:
@@ -21,7 +22,12 @@ def verify_copy(store: Store, name: str, sha256: str, read_back: bool) -> str:
     Raises:
         FileError: the copy is different, or the store cannot be read.
     """
-    matches = None if read_back else store.checksum_matches(name, sha256)
+    if isinstance(store, EncryptedStore) and store.has_written(name):
+        if method := store.verify_ciphertext(name, read_back=read_back):
+            return method
+        matches: bool | None = False
+    else:
+        matches = None if read_back else store.checksum_matches(name, sha256)
     if matches:
         return "checksum"
     problem = "its checksum is different"

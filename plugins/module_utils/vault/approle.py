@@ -24,10 +24,7 @@ path "auth/token/revoke-self" { capabilities = ["update"] }
 # Record the dependencies of the cluster in the manifest.
 path "sys/config/state/sanitized" { capabilities = ["read"] }
 path "sys/audit" { capabilities = ["read", "sudo"] }
-path "sys/audit-hash/*" {
-  capabilities       = ["update"]
-  allowed_parameters = { input = ["custodes-audit-marker"] }
-}
+path "sys/audit-hash/*" { capabilities = ["update"], allowed_parameters = { input = ["custodes-audit-marker"] } }
 path "sys/mounts" { capabilities = ["read"] }
 path "sys/auth" { capabilities = ["read"] }
 path "sys/plugins/catalog" { capabilities = ["read"] }

@@ -13,6 +13,8 @@ from .errors import VaultApiError, VaultConfigError
 SERVER_CONFIG = "sys/config/state/sanitized"
 """Path of a node's configuration, without secrets."""
 
+CANARY = "custodes-canary"
+"""Path segment that identifies the canary in the audit log."""
 MARKER, MARKER_FIELD = "custodes-audit-marker", "audit_marker"
 """A known value, and the parameter in which the canary sends it. Its HMAC identifies the salt of an audit device."""
 

@@ -17,6 +17,10 @@ vault_recovery_snapshot: ""
 # Snapshot store. It takes the same options as a store in the vault_snapshot_fetch module, such as type, bucket and
 # prefix.
 vault_recovery_store: {}
+# More stores. The recovery uses the newest valid copy in any of the stores.
+vault_recovery_other_stores: []
+# Private key for the stores that have age_recipients. If empty, the playbook prompts for it.
+vault_recovery_age_identity: ""
 vault_recovery_snapshot_candidates: 3
 # Seal type of the snapshots to consider. "shamir" selects escrow snapshots, which need no KMS. The nodes must use the
 # same seal type.

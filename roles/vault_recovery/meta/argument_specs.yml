@@ -44,6 +44,17 @@ argument_specs:
             timestamp. A timestamp selects the newest snapshot that was taken at or before it.
         type: str
         default: ""
+      vault_recovery_other_stores:
+        description: More stores beside O(vault_recovery_store). The recovery uses the newest valid copy in any of them.
+        type: list
+        elements: dict
+        default: []
+        no_log: true
+      vault_recovery_age_identity:
+        description: Private age key for the stores that have C(age_recipients). If empty, the playbook prompts for it.
+        type: str
+        default: ""
+        no_log: true
       vault_recovery_store:
         description:
           - Snapshot store, in the same format as an entry in the C(stores) option of

@@ -9,9 +9,19 @@
   changed_when: false
   when: __vault_recovery_from_store
 
+- name: Prompt for the private age key
+  ansible.builtin.pause:
+    prompt: Enter the private age key (AGE-SECRET-KEY-1...) that decrypts the snapshots
+    echo: false
+  no_log: true
+  register: __vault_recovery_age_prompt
+  when: __vault_recovery_from_store and __vault_recovery_locked_stores | length > 0 and vault_recovery_age_identity | length == 0
+
 - name: Fetch and verify the snapshot from its store
   custodes.security_dr.vault_snapshot_fetch:
-    stores: "{{ [vault_recovery_store] }}"
+    stores: >-
+      {{ __vault_recovery_stores if not __vault_recovery_age_identity else __vault_recovery_stores | reject('in', __vault_recovery_locked_stores) | list
+      + __vault_recovery_locked_stores | map('combine', {'age_identity': __vault_recovery_age_identity}) | list }}
     name: "{{ vault_recovery_snapshot }}"
     dest: "{{ __vault_recovery_directory }}/downloads"
     candidates: "{{ vault_recovery_snapshot_candidates }}"

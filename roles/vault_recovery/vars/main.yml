@@ -29,6 +29,9 @@ __vault_recovery_key_shares: >-
   {{ vault_recovery_key_shares | default((__vault_recovery_prompt | default({})).user_input | default('') | split, true) | unique(case_sensitive=true) }}
 # A path overrides the store, so the same variables file works for a restore from a file and from the store.
 __vault_recovery_from_store: "{{ vault_recovery_store | length > 0 and '/' not in vault_recovery_snapshot }}"
+__vault_recovery_stores: "{{ [vault_recovery_store] + vault_recovery_other_stores }}"
+__vault_recovery_locked_stores: "{{ __vault_recovery_stores | selectattr('age_recipients', 'defined') | rejectattr('age_identity', 'defined') }}"
+__vault_recovery_age_identity: "{{ vault_recovery_age_identity | default(__vault_recovery_age_prompt.user_input, true) | default('') }}"
 # The chosen snapshot, with the snapshots that were rejected before it.
 __vault_recovery_chosen_snapshot: "{{ __vault_recovery_fetched if __vault_recovery_from_store else __vault_recovery_found }}"
 __vault_recovery_task_results: "{{ ansible_failed_result.results | default([ansible_failed_result]) }}"

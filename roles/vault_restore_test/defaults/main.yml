@@ -15,6 +15,8 @@ vault_restore_test_max_key_loss_percent: 50
 vault_restore_test_on_calendar: "*-*-* 04:00:00"
 # Time limit of a run.
 vault_restore_test_timeout: 2h
+# I/O scheduling class of a run: idle or best-effort.
+vault_restore_test_io_class: idle
 # Memory limit of a run, including the restored node.
 vault_restore_test_memory_max: "50%"
 # Directory that the node_exporter textfile collector reads. If empty, no metrics are written.

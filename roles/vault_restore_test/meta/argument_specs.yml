@@ -37,6 +37,11 @@ argument_specs:
         description: Schedule in the format of systemd.time(7). Choose a time after the backup, at least once a week.
         type: str
         default: "*-*-* 04:00:00"
+      vault_restore_test_io_class:
+        description: I/O scheduling class of a run.
+        type: str
+        choices: [idle, best-effort]
+        default: idle
       vault_restore_test_timeout:
         description: Time limit of a run.
         type: str

@@ -14,6 +14,8 @@
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_snapshot
         tasks_from: python
+      vars:
+        __vault_snapshot_other_stores: "{{ vault_restore_test_stores }}"
 
     - name: Install bubblewrap
       ansible.builtin.package:

@@ -198,6 +198,14 @@ argument_specs:
         elements: str
         default: []
         no_log: true
+      vault_server_upgrade_snapshot:
+        description: Whether to take a snapshot before the first node restarts with another version. By default, the role runs the nightly backup on the leader.
+        type: bool
+        default: true
+      vault_server_upgrade_snapshot_directory:
+        description: Existing directory on the controller for that snapshot, instead of the nightly backup. O(vault_server_auth) must allow a snapshot.
+        type: str
+        default: ""
       vault_server_wait_timeout:
         description: Timeout in seconds for each task that waits for a node or the cluster.
         type: int

@@ -40,3 +40,20 @@
     protect_data: "{{ vault_server_protect_data | bool and __vault_server_data.results | selectattr('stat.exists') | length > 0 }}"
     started_file: "{{ __vault_server_started_file }}"
   register: __vault_server_written
+
+- name: Create the directory for the record of the options
+  custodes.security_dr.safe_directory:
+    path: /etc/custodes
+    owner: root
+    group: root
+    mode: "0755"
+  when: not ansible_check_mode
+
+- name: Record the options for a rebuild
+  custodes.security_dr.safe_file:
+    path: /etc/custodes/vault-server.json
+    content: "{{ __vault_server_saved | to_nice_json | b64encode }}"
+    mode: "0600"
+  # The URL of an archive can contain a secret.
+  no_log: true
+  when: not ansible_check_mode

@@ -83,6 +83,12 @@
     - __vault_server_self.initialized | default(false, true)
     - __vault_server_self.sealed
 
+- name: Take a snapshot before an upgrade
+  ansible.builtin.include_tasks: upgrade_snapshot.yml
+  when:
+    - vault_server_upgrade_snapshot | bool and not ansible_check_mode
+    - __vault_server_leader | length > 0 and __vault_server_batch | selectattr('__vault_server_outdated') | list | length > 0
+
 - name: Restart Vault on outdated nodes, one node at a time
   ansible.builtin.include_tasks: restart.yml
   loop: "{{ __vault_server_outdated_hosts | sort(attribute='__vault_server_turn') | map(attribute='inventory_hostname') | list }}"

@@ -88,3 +88,12 @@ __vault_server_was_running: "{{ __vault_server_unit.status.ActiveState | default
 __vault_server_self: "{{ __vault_server_cluster.nodes | default([]) | selectattr('url', '==', vault_api_addr) | first | default({}) }}"
 # Whether a restart could interrupt the cluster. This is true if any node is unsealed, even if there is no leader at the moment.
 __vault_server_serves: "{{ __vault_server_cluster.nodes | default([]) | selectattr('initialized') | rejectattr('sealed') | length > 0 }}"
+
+# The options that rebuild_vault needs. The others are secret, are paths on the controller, or concern only one run.
+__vault_server_saved_names: >-
+  {{ q('ansible.builtin.varnames', '^vault_server_') | intersect(__vault_server_option_names) | sort
+  | reject('match', 'vault_server_(auth|unseal_keys|environment|tls_cert|tls_key|ca_cert|group|wait_timeout|protect_data|upgrade_.*)$') }}
+__vault_server_saved: >-
+  {{ dict(__vault_server_saved_names | zip(q('ansible.builtin.vars', *__vault_server_saved_names)), environment_names=vault_server_environment | sort) }}
+__vault_server_leader: "{{ __vault_server_cluster.nodes | default([]) | selectattr('is_leader') | map(attribute='url') | first | default('') }}"
+__vault_server_option_names: "{{ (lookup('ansible.builtin.file', role_path ~ '/meta/argument_specs.yml') | from_yaml).argument_specs.main.options | list }}"

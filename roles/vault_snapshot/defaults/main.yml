@@ -1,4 +1,6 @@
 ---
+# To back up several clusters from one host, run the role once for each cluster, with its own name.
+vault_snapshot_name: ""
 # Connection and authentication settings for the agent. Accepts the same options as the Vault modules. If neither
 # auth_method nor role_id is set, the role creates an AppRole.
 vault_snapshot_vault:
@@ -8,7 +10,7 @@ vault_snapshot_vault:
 # because the default local directory is lost if the host is lost.
 vault_snapshot_destinations:
   - type: filesystem
-    path: /var/backups/vault
+    path: /var/backups/vault{{ '-' ~ vault_snapshot_name if vault_snapshot_name else '' }}
     retention:
       max_age_days: 30
       min_count: 7
@@ -45,10 +47,12 @@ vault_snapshot_on_calendar: "*-*-* 02:00:00"
 vault_snapshot_randomized_delay: 30m
 # Timeout for each run. systemd stops a run that takes longer and marks it as failed.
 vault_snapshot_timeout: 4h
+# I/O scheduling class of the backup: idle or best-effort.
+vault_snapshot_io_class: idle
 # Whether the role takes a snapshot after it changes the agent, to verify that the agent works.
 vault_snapshot_verify: true
 
-vault_snapshot_state_directory: /var/lib/custodes/vault-snapshot
+vault_snapshot_state_directory: /var/lib/custodes/vault-snapshot{{ '-' ~ vault_snapshot_name if vault_snapshot_name else '' }}
 # Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
 vault_snapshot_metrics_directory: /var/lib/prometheus/node-exporter
 

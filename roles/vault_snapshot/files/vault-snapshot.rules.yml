@@ -8,8 +8,8 @@ groups:
       # The node that took the last snapshot may be down or replaced, so the rule includes its last value while any agent reports.
       - record: security:vault_snapshot_success:timestamp_seconds
         expr: >-
-          max by (cluster) (last_over_time(vault_snapshot_last_success_timestamp_seconds[26h]))
-          and on (cluster) (last_over_time(vault_snapshot_last_success_timestamp_seconds[10m])
+          max by (cluster, vault) (last_over_time(vault_snapshot_last_success_timestamp_seconds[26h]))
+          and on (cluster, vault) (last_over_time(vault_snapshot_last_success_timestamp_seconds[10m])
           or last_over_time(vault_snapshot_last_run_timestamp_seconds[10m]))
         labels: {}
 
@@ -19,7 +19,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The last valid Vault snapshot{{ with $labels.cluster }} of the cluster {{ . }}{{ end }} is too old.
+          summary: The last valid Vault snapshot{{ with or $labels.vault $labels.cluster }} of the cluster {{ . }}{{ end }} is too old.
           description: >-
             The last run that stored a verified snapshot in every required destination was
             {{ $value | humanizeDuration }} ago. If the cluster is lost, all changes since then are lost.
@@ -40,7 +40,7 @@ groups:
       - alert: VaultSnapshotDestinationFailed
         expr: >-
           vault_snapshot_destination_success == 0
-          unless on (cluster, instance) vault_snapshot_last_run_result{result="failed"} == 1
+          unless on (cluster, instance, vault) vault_snapshot_last_run_result{result="failed"} == 1
         keep_firing_for: 1m
         labels:
           severity: warning

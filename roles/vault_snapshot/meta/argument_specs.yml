@@ -12,6 +12,15 @@ argument_specs:
           secret, append C(_credential) to the option name, as in C(secret_id_credential), and set it to a key of
           O(vault_snapshot_credentials). If neither C(auth_method) nor C(role_id) is set, the role creates an AppRole.
         type: dict
+      vault_snapshot_name:
+        description: Name of the cluster in the units, directories and metrics, if this host backs up several clusters.
+        type: str
+        default: ""
+      vault_snapshot_io_class:
+        description: I/O scheduling class of the backup.
+        type: str
+        choices: [idle, best-effort]
+        default: idle
       vault_snapshot_destinations:
         description: >-
           Snapshot stores, in the same format as the C(destinations) option of
@@ -108,9 +117,8 @@ argument_specs:
         type: bool
         default: true
       vault_snapshot_state_directory:
-        description: Directory for the lock file and for metadata about the last valid snapshot.
+        description: Directory for the lock file and for metadata about the last valid snapshot. The default is C(/var/lib/custodes/vault-snapshot[-NAME]).
         type: path
-        default: /var/lib/custodes/vault-snapshot
       vault_snapshot_metrics_directory:
         description: Directory that the node_exporter textfile collector reads. If empty, the agent writes no metrics.
         type: str

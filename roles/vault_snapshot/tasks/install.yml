@@ -19,6 +19,7 @@
     group: root
     mode: "{{ item.mode }}"
   loop:
+    - {path: /etc/custodes, mode: "0755"}
     - {path: "{{ __vault_snapshot_config_file | dirname }}", mode: "0755"}
     - {path: "{{ __vault_snapshot_credentials_directory }}", mode: "0700"}
 

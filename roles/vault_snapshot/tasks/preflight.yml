@@ -35,6 +35,9 @@
       met: "{{ not __vault_snapshot_uses_approle or vault_snapshot_vault.role_id is defined or vault_snapshot_admin | length > 0 }}"
       message: The agent has no Vault credentials. Set the role_id option in vault_snapshot_vault, or set vault_snapshot_admin to credentials that
         can create an AppRole.
+    - name: a valid name
+      met: "{{ vault_snapshot_name is match('[a-z0-9-]{0,40}$') }}"
+      message: vault_snapshot_name can have only lowercase letters, digits and hyphens.
     - name: a destination
       met: "{{ vault_snapshot_destinations | length > 0 }}"
       message: vault_snapshot_destinations is empty. Add a destination.

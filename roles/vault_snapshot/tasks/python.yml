@@ -49,6 +49,16 @@
   # A custom list may contain the credentials of a package index.
   diff: false
 
+- name: Copy the list of the packages for Azure, Google Cloud Storage and age
+  ansible.builtin.copy:
+    src: optional.lock
+    dest: "{{ __vault_snapshot_home }}/optional.lock"
+    owner: root
+    group: root
+    mode: "0644"
+  when: __vault_snapshot_needs_optional and vault_snapshot_requirements == 'requirements.lock'
+  register: __vault_snapshot_optional
+
 # --only-binary prevents builds from source, because pip does not check the hashes of build dependencies.
 - name: Install the Python packages in the virtual environment
   ansible.builtin.pip:
@@ -58,7 +68,7 @@
     # By default, the module runs Python in /tmp, where any user can plant a Python module.
     chdir: "{{ __vault_snapshot_home }}"
     extra_args: >-
-      --require-hashes --only-binary=:all:
+      --require-hashes --only-binary=:all: {{ '' if __vault_snapshot_optional is skipped else '--requirement optional.lock' }}
       {{ ('--no-index --find-links ' ~ __vault_snapshot_home ~ '/wheels') if vault_snapshot_wheels | length > 0 else '' }}
   # Without this variable, each of the module's three pip commands can query the package index for a newer pip.
   environment:

@@ -1,7 +1,7 @@
 ---
 - name: Read the result of the last run
   ansible.builtin.systemd_service:
-    name: custodes-snapshot.service
+    name: "{{ __vault_snapshot_unit }}.service"
   register: __vault_snapshot_last_run
   when: not (ansible_check_mode and __vault_snapshot_units is changed)
 
@@ -15,12 +15,12 @@
   block:
     - name: Take a snapshot
       ansible.builtin.systemd_service:
-        name: custodes-snapshot.service
+        name: "{{ __vault_snapshot_unit }}.service"
         state: started
   rescue:
     - name: Read the journal of the failed run
       ansible.builtin.command:
-        argv: [journalctl, --unit=custodes-snapshot.service, --lines=20, --output=cat, --no-pager]
+        argv: [journalctl, "--unit={{ __vault_snapshot_unit }}.service", --lines=20, --output=cat, --no-pager]
       changed_when: false
       register: __vault_snapshot_journal
 

@@ -3,8 +3,15 @@ __vault_snapshot_user: custodes-snapshot
 __vault_snapshot_home: /opt/custodes
 __vault_snapshot_interpreter: /opt/custodes/venv/bin/python
 __vault_snapshot_agent: /usr/local/bin/custodes
-__vault_snapshot_config_file: /etc/custodes/snapshot.json
-__vault_snapshot_credentials_directory: /etc/custodes/credentials
+__vault_snapshot_suffix: "{{ '-' ~ vault_snapshot_name if vault_snapshot_name else '' }}"
+__vault_snapshot_unit: custodes-snapshot{{ __vault_snapshot_suffix }}
+__vault_snapshot_config_file: /etc/custodes/{{ 'snapshot' ~ __vault_snapshot_suffix ~ '/' if vault_snapshot_name else '' }}snapshot.json
+__vault_snapshot_credentials_directory: "{{ __vault_snapshot_config_file | dirname }}/credentials"
+# The roles that share python.yml set this variable to their own stores.
+__vault_snapshot_stores: "{{ __vault_snapshot_other_stores | default(vault_snapshot_destinations) }}"
+__vault_snapshot_needs_optional: >-
+  {{ __vault_snapshot_stores | map(attribute='type') | intersect(['gcs', 'azure']) | length > 0
+  or __vault_snapshot_stores | map('list') | flatten | select('match', 'age_') | list | length > 0 }}
 # Ansible's pip module needs the package "packaging" in the system's Python. Debian has venv in a separate package.
 __vault_snapshot_packages:
   Debian: [python3-venv, python3-packaging]
@@ -34,11 +41,13 @@ __vault_snapshot_credential_names: >-
   {{ (vault_snapshot_credentials.keys() | list + (['vault-secret-id'] if __vault_snapshot_creates_approle else [])) | sort }}
 __vault_snapshot_directories: >-
   {{ vault_snapshot_destinations | selectattr('type', 'equalto', 'filesystem') | map(attribute='path') | list }}
-__vault_snapshot_metrics_file: "{{ (vault_snapshot_metrics_directory ~ '/vault_snapshot.prom') if vault_snapshot_metrics_directory | length > 0 else none }}"
+__vault_snapshot_metrics_file: >-
+  {{ (vault_snapshot_metrics_directory ~ '/vault_snapshot' ~ __vault_snapshot_suffix ~ '.prom') if vault_snapshot_metrics_directory | length > 0 else none }}
 # The user prometheus owns /var/lib/prometheus, and could replace a subdirectory with a link that systemd cannot resolve. The service would
 # then fail to start, so the unit names the directory that this user cannot replace.
 __vault_snapshot_writable_metrics_path: "{{ vault_snapshot_metrics_directory | regex_replace('^/var/lib/prometheus/.*', '/var/lib/prometheus') }}"
 __vault_snapshot_config:
+  name: "{{ vault_snapshot_name }}"
   vault: "{{ (__vault_snapshot_approle_options if __vault_snapshot_creates_approle else {}) | combine(vault_snapshot_vault) }}"
   destinations: "{{ vault_snapshot_destinations }}"
   heartbeat: "{{ vault_snapshot_heartbeat }}"

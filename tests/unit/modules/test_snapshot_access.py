@@ -114,7 +114,8 @@ def test_returns_a_new_secret_id_only_to_a_task_with_no_log(access: Runner, vaul
 def test_policy_grants_no_write_access_to_data() -> None:
     rules = approle.snapshot_policy("auth/approle/role/recovery").splitlines()
     writable = [rule.split('"')[1] for rule in rules if any(name in rule for name in ("create", "update", "delete"))]
-    assert [path.rpartition("/")[2] for path in writable] == ["revoke-self", "lookup", "lookup"]
+    assert [path.rpartition("/")[2] for path in writable] == ["revoke-self", "*", "lookup", "lookup"]
+    assert writable[1] == "sys/audit-hash/*"
 
 
 @pytest.mark.parametrize(

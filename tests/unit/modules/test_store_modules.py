@@ -35,7 +35,9 @@ def backup(vault: FakeVault, capsys: Capture, tmp_path: Path, stores: list[dict[
 
 def test_option_spec_matches_the_options_of_all_stores() -> None:
     accepted = set(STORES_SPEC["stores"]["options"])
-    assert accepted - {"type", "required", "retention"} == {name for options in OPTIONS.values() for name in options}
+    assert accepted - {"type", "required", "retention", "interval_hours"} == {
+        name for options in OPTIONS.values() for name in options
+    }
     for secret in ("secret_key", "session_token", "proxies"):
         assert STORES_SPEC["stores"]["options"][secret]["no_log"] is True
 

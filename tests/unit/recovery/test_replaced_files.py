@@ -106,6 +106,6 @@ def test_the_response_of_a_foreign_server_cannot_hide_the_plan() -> None:
 
 
 def test_downloads_are_separate_from_records_and_safety_snapshots() -> None:
-    create, fetch = load("tasks/choose_snapshot.yml")[:2]
+    create, _prompt, fetch = load("tasks/choose_snapshot.yml")[:3]
     dest = fetch["custodes.security_dr.vault_snapshot_fetch"]["dest"]
     assert dest == create["ansible.builtin.file"]["path"] == "{{ __vault_recovery_directory }}/downloads"

@@ -40,11 +40,32 @@ OPTIONS: dict[str, dict[str, dict[str, Any]]] = {
 }
 """Options by type of store."""
 
-REQUIRED = {"filesystem": ("path",), "s3": ("bucket",)}
+_SHARED = (
+    *("prefix", "endpoint_url", "ca_cert", "proxies", "timeout", "retries", "storage_class"),
+    *("object_lock_mode", "object_lock_days", "on_missing_protection", "part_size_mib"),
+)
+OPTIONS["gcs"] = {
+    **{name: OPTIONS["s3"][name] for name in ("bucket", "kms_key_id", *_SHARED)},
+    **{name: {"type": "str", "no_log": True} for name in ("service_account_key", "access_token")},
+}
+OPTIONS["azure"] = {
+    **{name: {"type": "str"} for name in ("container", "encryption_scope")},
+    **{name: OPTIONS["s3"][name] for name in _SHARED},
+    **{name: {"type": "str", "no_log": True} for name in ("account_key", "sas_token")},
+}
+for _options in OPTIONS.values():
+    _options.update(
+        age_recipients={"type": "list", "elements": "str"},
+        age_identity={"type": "str", "no_log": True},
+        max_mib_per_second={"type": "int"},
+    )
+
+REQUIRED = {"filesystem": ("path",), "s3": ("bucket",), "gcs": ("bucket",), "azure": ("endpoint_url", "container")}
 
 BACKUP_OPTIONS: dict[str, dict[str, Any]] = {
     "type": {"type": "str", "choices": sorted(OPTIONS), "required": True},
     "required": {"type": "bool", "default": True},
+    "interval_hours": {"type": "float"},
     "retention": {
         "type": "dict",
         "options": {

@@ -1,0 +1,110 @@
+---
+# Saves what a Raft snapshot lacks beside the snapshots: configuration, units, certificates, plugins, and the datastores of the CAs.
+#
+#   ansible-playbook -i inventory custodes.security_dr.back_up_configuration -e @recovery.yml --ask-vault-pass
+#
+# Run it after each deployment, and daily if you have a step-ca or a SPIRE server. See docs/guides/configuration-snapshots.md.
+#
+# vault_recovery_store, vault_recovery_other_stores  The stores, as in recover_vault.
+# configuration_age_recipients  Public age keys. Defaults to the age_recipients of each store.
+# configuration_hosts  Host pattern, set with -e or for all hosts. Default: vault.
+# configuration_paths  More files and directories of a host, as glob patterns.
+# configuration_include_keys  Set to true to save the private keys of TLS and of the CAs too. A seal key is never saved.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __configuration_hosts: "{{ hostvars['localhost'].configuration_hosts | default('vault') }}"
+        __check_limit_any_host_in: [localhost, "{{ __configuration_hosts }}"]
+        __check_limit_all_hosts_in: ["{{ __configuration_hosts }}"]
+
+- name: Save the configuration of all hosts
+  hosts: "{{ hostvars['localhost'].configuration_hosts | default('vault') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  # A snapshot that lacks a host would become the newest one.
+  any_errors_fatal: true
+  vars:
+    __configuration_keys: "{{ {'age_recipients': configuration_age_recipients} if configuration_age_recipients is defined else {} }}"
+  tasks:
+    - name: Fail if no store is set
+      ansible.builtin.fail:
+        msg: "Cannot save the configuration: set vault_recovery_store. Nothing was stored."
+      when: vault_recovery_store | default({}) | length == 0
+
+    - name: Pack, encrypt and store the files
+      check_mode: false
+      block:
+        - name: Create a private directory on the controller
+          ansible.builtin.tempfile:
+            state: directory
+          delegate_to: localhost
+          become: false
+          run_once: true # noqa: run-once[task]
+          changed_when: false
+          register: __configuration_local
+
+        - name: Create a private directory on the host
+          ansible.builtin.tempfile:
+            state: directory
+          changed_when: false
+          register: __configuration_remote
+
+        - name: Pack the files of the host
+          custodes.security_dr.configuration_archive:
+            dest: "{{ __configuration_remote.path }}/host.tar.gz"
+            paths: "{{ configuration_paths | default([]) }}"
+            include_keys: "{{ configuration_include_keys | default(false) }}"
+          register: __configuration_archive
+
+        - name: Copy the archive to the controller
+          ansible.builtin.fetch:
+            src: "{{ __configuration_remote.path }}/host.tar.gz"
+            dest: "{{ __configuration_local.path }}/{{ inventory_hostname }}.tar.gz"
+            flat: true
+          changed_when: false
+          # With -vvv, the task would print the archive.
+          no_log: true
+
+        - name: Show the files that the snapshot lacks
+          ansible.builtin.debug:
+            msg:
+              saved: "{{ __configuration_archive.files | length }} files"
+              left out: "{{ __configuration_archive.omitted }}"
+              changed during the copy: "{{ __configuration_archive.unstable }}"
+
+        - name: Encrypt and store the archives of all hosts
+          custodes.security_dr.configuration_snapshot:
+            stores: "{{ ([vault_recovery_store] + vault_recovery_other_stores | default([])) | map('combine', __configuration_keys) }}"
+            directory: "{{ __configuration_local.path }}"
+          check_mode: "{{ ansible_check_mode }}"
+          delegate_to: localhost
+          become: false
+          run_once: true # noqa: run-once[task]
+          vars:
+            ansible_python_interpreter: "{{ ansible_playbook_python }}"
+
+      always:
+        - name: Delete the archive on the host
+          ansible.builtin.file:
+            path: "{{ __configuration_remote.path }}"
+            state: absent
+          changed_when: false
+          when: __configuration_remote.path is defined
+
+        - name: Delete the archives on the controller
+          ansible.builtin.file:
+            path: "{{ __configuration_local.path }}"
+            state: absent
+          delegate_to: localhost
+          become: false
+          run_once: true # noqa: run-once[task]
+          changed_when: false
+          when: __configuration_local.path is defined

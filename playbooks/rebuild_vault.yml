@@ -1,0 +1,157 @@
+---
+# Rebuilds a Vault cluster on bare hosts from its store: installs Vault with the saved configuration, certificates and plugins, then recovers it.
+#
+#   ansible-playbook -i inventory custodes.security_dr.rebuild_vault -e @recovery.yml --ask-vault-pass
+#
+# The inventory needs the group `vault` with the old host names, and vault_api_addr for each host. Before it changes a host, the playbook lists the keys
+# that you must bring. It leaves a host with Raft data alone, so you can run it again. See docs/guides/configuration-snapshots.md.
+#
+# The variables are those of recover_vault. A variable of vault_server that you set replaces its saved value.
+#
+# configuration_snapshot  Name of the configuration snapshot. Default: latest.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_any_host_in: [localhost, vault]
+        __check_limit_all_hosts_in: [vault]
+
+- name: Fetch the saved configuration
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars:
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+    __rebuild_given: "{{ vault_recovery_age_identity | default(vault_recovery_store.age_identity, true) | default('') }}"
+    __rebuild_identity: "{{ __rebuild_given or __rebuild_prompt.user_input | default('') }}"
+  tasks:
+    - name: Fail if no store is set
+      ansible.builtin.fail:
+        msg: "Cannot rebuild the cluster: set vault_recovery_store. Nothing was changed."
+      when: vault_recovery_store | default({}) | length == 0
+
+    - name: Prompt for the private age key
+      ansible.builtin.pause:
+        prompt: Enter the private age key (AGE-SECRET-KEY-1...) that decrypts the configuration
+        echo: false
+      no_log: true
+      register: __rebuild_prompt
+      when: __rebuild_given | length == 0
+
+    - name: Fetch, decrypt and verify the configuration
+      custodes.security_dr.configuration_snapshot_fetch:
+        stores: "{{ ([vault_recovery_store] + vault_recovery_other_stores | default([])) | map('combine', {'age_identity': __rebuild_identity or none}) }}"
+        name: "{{ configuration_snapshot | default('latest') }}"
+        dest: "{{ vault_recovery_directory | default('vault-recovery') | custodes.security_dr.controller_path }}"
+      register: __rebuild_saved
+      # The saved options can contain a secret. The next task reports a failure.
+      no_log: true
+      failed_when: false
+
+    - name: Fail if the configuration cannot be fetched
+      ansible.builtin.fail:
+        msg: "{{ __rebuild_saved.msg }}"
+      when: __rebuild_saved.hosts is not defined
+
+    - name: Fail if a host is not in the configuration
+      ansible.builtin.fail:
+        msg: >-
+          Cannot rebuild {{ groups['vault'] | difference(nodes) | join(', ') }}: {{ __rebuild_saved.name }} has only these nodes of vault_server:
+          {{ nodes | join(', ') or 'none' }}. No host was changed. Use these names in the inventory. The saved files are in {{ __rebuild_saved.path }}.
+      vars:
+        nodes: "{{ __rebuild_saved.hosts | dict2items | selectattr('value.variables') | map(attribute='key') }}"
+      when: groups['vault'] | difference(nodes) | length > 0
+
+    - name: Pass the saved options to the recovery
+      ansible.builtin.set_fact:
+        vault_recovery_age_identity: "{{ __rebuild_identity }}"
+        vault_recovery_snapshot: "{{ vault_recovery_snapshot | default('latest') }}"
+        vault_recovery_ca_cert: "{{ vault_recovery_ca_cert | default(saved.vault_server_ca_cert) | default('') }}"
+        vault_product: "{{ vault_product | default(saved.vault_product) }}"
+      vars:
+        saved: "{{ __rebuild_saved.hosts[groups['vault'] | first].variables }}"
+      no_log: true
+
+- name: Check what the operator must bring
+  hosts: vault
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  vars:
+    __rebuild_host: "{{ hostvars['localhost'].__rebuild_saved.hosts[inventory_hostname] }}"
+    __rebuild_set: "{{ q('ansible.builtin.varnames', '^vault_') }}"
+  tasks:
+    - name: Check whether the host has Raft data and its seal key
+      ansible.builtin.stat:
+        path: "{{ item }}"
+        get_checksum: false
+      loop: "{{ [vault_server_data_path | default(__rebuild_host.variables.vault_server_data_path) ~ '/vault.db'] + __rebuild_host.seal_key_files }}"
+      register: __rebuild_files
+
+    - name: Show what the operator must bring
+      ansible.builtin.debug:
+        msg:
+          configuration: "{{ hostvars['localhost'].__rebuild_saved.name }}"
+          variables: "{{ __rebuild_host.bring }}"
+          seal key files on the host: "{{ __rebuild_host.seal_key_files }}"
+          for the recovery: "{{ 'key shares' if __rebuild_host.variables.vault_server_seal_type == 'shamir' else 'the KMS, and a login or key shares' }}"
+
+    - name: Fail if a key is missing
+      ansible.builtin.fail:
+        msg: "Cannot rebuild {{ inventory_hostname }} without {{ missing | join(' and ') }}. No host was changed. The previous task describes each of them."
+      vars:
+        missing: "{{ __rebuild_host.bring | difference(__rebuild_set) + __rebuild_files.results[1:] | rejectattr('stat.exists') | map(attribute='item') }}"
+      when: not __rebuild_files.results[0].stat.exists and missing | length > 0
+
+    - name: Use the saved value of each option that is not set
+      ansible.builtin.set_fact:
+        "{{ item.key }}": "{{ item.value }}" # noqa: var-naming[no-jinja]
+      loop: "{{ __rebuild_host.variables | dict2items | rejectattr('key', 'in', __rebuild_set) }}"
+      no_log: true
+
+- name: Install Vault on the bare hosts
+  hosts: vault
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  vars:
+    __rebuild_plugins: "{{ hostvars['localhost'].__rebuild_saved.hosts[inventory_hostname].plugins }}"
+  tasks:
+    - name: Install the plugins and Vault
+      when: not __rebuild_files.results[0].stat.exists
+      block:
+        - name: Create the plugin directories
+          custodes.security_dr.safe_directory:
+            path: "{{ item }}"
+            owner: root
+            group: root
+            mode: "0755"
+          loop: "{{ __rebuild_plugins | map(attribute='dest') | map('dirname') | unique | sort }}"
+
+        - name: Copy the plugins
+          ansible.builtin.copy:
+            src: "{{ __rebuild_plugin.src }}"
+            dest: "{{ __rebuild_plugin.dest }}"
+            owner: root
+            group: root
+            mode: "0755"
+          loop: "{{ __rebuild_plugins }}"
+          loop_control:
+            loop_var: __rebuild_plugin
+          diff: false
+
+        - name: Install, configure and start Vault
+          ansible.builtin.include_role:
+            name: custodes.security_dr.vault_server
+
+- name: Recover the cluster
+  ansible.builtin.import_playbook: recover_vault.yml

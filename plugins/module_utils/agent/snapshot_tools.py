@@ -1,0 +1,145 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``custodes snapshot list|verify|fetch|diff``: use the snapshots in the stores without Ansible."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any, Optional, TextIO
+
+from ..errors import ConfigError, CustodesError
+from ..host.files import explain, read_secret
+from ..host.paths import discard_tree, make_temporary_directory
+from ..snapshot import diff
+from ..snapshot.catalog import summarize_stores
+from ..snapshot.fetch import fetch
+from ..snapshot.selection import LATEST, PREVIOUS
+from ..snapshot.stores import open_store
+from ..snapshot.stores.base import Store
+from ..snapshot.stores.metered import MeteredStore
+from ..text import escape_line
+from .config import read_config
+
+CANDIDATES = 3
+Result = tuple[dict[str, Any], list[str]]
+"""The JSON result with the field ``ok``, and the lines for a terminal."""
+
+
+@contextmanager
+def _make_work_directory(parent: Optional[str]) -> Iterator[Path]:
+    # /tmp is often too small for a snapshot.
+    directory = make_temporary_directory(parent or "/var/tmp", "custodes-")  # noqa: S108 - the new directory is private
+    try:
+        yield Path(directory)
+    finally:
+        discard_tree(directory)
+
+
+def _list(stores: Sequence[Store], options: Any) -> Result:
+    result = summarize_stores(stores, options.limit, datetime.now(timezone.utc))
+    lines = result.pop("table")
+    if len(stores) > 1 and max(map(len, lines)) > (os.get_terminal_size().columns if os.isatty(1) else 80):
+        for number, store in enumerate(stores, 1):
+            lines = [f"{line[: -len(store.label)]}{number}" if line.endswith(store.label) else line for line in lines]
+        lines += [f"Store {number} is {store.label}" for number, store in enumerate(stores, 1)]
+    problems = [one["problem"] for one in result["stores"] if one["problem"]]
+    return {**result, "ok": not problems}, lines + problems
+
+
+def _verify(stores: Sequence[Store], options: Any) -> Result:
+    """Download and verify one snapshot in each store. A store's newest copy is not replaced by an older one."""
+    name, now, copies = (options.names or [LATEST])[0], datetime.now(timezone.utc), []
+    for store in stores:
+        try:
+            with _make_work_directory(options.dest) as directory:
+                fetched = fetch([store], name, directory, 1, now)
+            problems = [f"{one['name']}: {one['problem']}" for one in fetched.rejected] + fetched.warnings
+            copies.append(
+                {"store": store.label, "name": fetched.copy.entry.name, "problem": " ".join(problems) or None}
+            )
+        except (CustodesError, OSError) as error:
+            copies.append({"store": store.label, "name": name, "problem": str(error)})
+    lines = [f"{one['store']}: {one['problem'] or str(one['name']) + ' is valid'}" for one in copies]
+    return {"copies": copies, "ok": not any(one["problem"] for one in copies)}, lines
+
+
+def _fetch(stores: Sequence[Store], options: Any) -> Result:
+    name, dest = (options.names or [LATEST])[0], Path(options.dest or ".").absolute()
+    fetched = fetch(stores, name, dest, CANDIDATES, datetime.now(timezone.utc))
+    lines = [f"Skipped {one['name']} in {one['store']}: {one['problem']}" for one in fetched.rejected]
+    lines += [f"Warning: {text}" for text in (*(one["problem"] for one in fetched.unreachable), *fetched.warnings)]
+    result = {**fetched.to_dict(), "warnings": fetched.warnings, "ok": True}
+    return result, [*lines, f"{fetched.path} is a verified copy from {fetched.copy.store.label}."]
+
+
+def _diff(stores: Sequence[Store], options: Any) -> Result:
+    with _make_work_directory(options.dest) as directory:
+        result = diff.compare(stores, [*options.names, *(PREVIOUS, LATEST)[len(options.names) :]], directory)
+    lines = [" to ".join(result["snapshots"]), *result.pop("table")]
+    return {**result, "ok": True}, lines
+
+
+_ACTIONS: Mapping[str, tuple[Callable[[Sequence[Store], Any], Result], int]] = {
+    "list": (_list, 0),
+    "verify": (_verify, 1),
+    "fetch": (_fetch, 1),
+    "diff": (_diff, 2),
+}
+"""The function of each action, and its maximum number of snapshots."""
+
+
+def _parse_store(text: str) -> dict[str, Any]:
+    scheme, separator, rest = text.partition("://")
+    if not separator:
+        return {"type": "filesystem", "path": str(Path(text).absolute())}
+    if scheme not in ("s3", "gs"):
+        raise ConfigError(
+            "--store takes a directory, s3://BUCKET/PREFIX or gs://BUCKET/PREFIX. Otherwise use --config."
+        )
+    bucket, _slash, prefix = rest.partition("/")
+    return {"type": "gcs" if scheme == "gs" else "s3", "bucket": bucket, "prefix": prefix}
+
+
+def _open_stores(options: Any, environ: Mapping[str, str]) -> list[Store]:
+    items = list(map(_parse_store, options.store)) or read_config(options.config, environ).get("destinations") or []
+    try:
+        identity = read_secret(options.identity) if options.identity else None
+    except OSError as error:
+        raise ConfigError(f"Cannot read the file in --identity: {explain(error)}.") from None
+    # The bandwidth limit is for unattended runs.
+    items = [{**item, "max_mib_per_second": None} for item in items]
+    keyed = ({"age_identity": identity} if identity and (options.store or "age_recipients" in x) else {} for x in items)
+    try:
+        return [open_store({**item, **key}) for item, key in zip(items, keyed)]
+    except CustodesError as error:
+        raise ConfigError(str(error)) from error
+
+
+def _open_progress_bar() -> Any:
+    try:
+        from tqdm import tqdm  # noqa: PLC0415 - the commands work without it
+    except ImportError:
+        return nullcontext()
+    # With disable=None, the bar appears only on a terminal.
+    return tqdm(desc="Downloading", unit="B", unit_scale=True, unit_divisor=1024, leave=False, disable=None, delay=0.5)
+
+
+def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
+    """Run an action, and return the exit code. Raises ConfigError."""
+    action, max_names = _ACTIONS[options.action]
+    if len(options.names) > max_names:
+        raise ConfigError(f"Too many arguments: {options.action} takes up to {max_names} snapshots.")
+    stores: list[Any] = _open_stores(options, environ)
+    with _open_progress_bar() as progress:
+        try:
+            result, lines = action([MeteredStore(x, getattr(progress, "update", int)) for x in stores], options)
+        except (CustodesError, OSError) as error:
+            result, lines = {"ok": False, "problem": str(error)}, [str(error)]
+    out.write((json.dumps(result, sort_keys=True) if options.json else "\n".join(map(escape_line, lines))) + "\n")
+    return 0 if result["ok"] else 1

@@ -1,0 +1,91 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Fetch, decrypt and verify the configuration of all hosts."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: configuration_snapshot_fetch
+short_description: Fetch, decrypt and verify the configuration of all hosts
+version_added: 1.0.0
+description:
+  - Unpacks a snapshot of M(custodes.security_dr.configuration_snapshot). Each store needs C(age_identity).
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.store
+  - custodes.security_dr.attributes
+attributes:
+  check_mode:
+    support: full
+    details:
+      - The module unpacks the files in check mode too.
+  diff_mode:
+    support: none
+  idempotent:
+    support: full
+options:
+  dest:
+    description:
+      - Directory in which the module creates a private directory for the files.
+    type: path
+    required: true
+  name:
+    description:
+      - V(latest), or the name of a configuration snapshot.
+    type: str
+    default: latest
+"""
+
+EXAMPLES = r"""
+- name: Fetch the configuration
+  custodes.security_dr.configuration_snapshot_fetch:
+    stores: [{type: s3, bucket: example-vault-snapshots, prefix: prod, age_identity: "{{ vaulted_age_identity }}"}]
+    dest: /root/incident-42
+  no_log: true
+"""
+
+RETURN = r"""
+name:
+  description: Name of the snapshot.
+  returned: success
+  type: str
+  sample: configuration-20261124T020000Z.snap
+store:
+  description: Store that has the copy.
+  returned: success
+  type: str
+  sample: s3://example/prod/configuration
+path:
+  description: Directory with C(HOST/files/PATH) and C(HOST/index.json).
+  returned: success
+  type: str
+  sample: /root/incident-42/configuration-9f86d081884c
+hosts:
+  description: For each host, the C(variables) of vault_server, the variables to C(bring), C(plugins) and
+    C(seal_key_files).
+  returned: success
+  type: dict
+  sample: {vault-1: {variables: {vault_server_ui: false}, bring: {}, plugins: [], seal_key_files: []}}
+"""
+
+from pathlib import Path
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.configuration.snapshots import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule(
+        {**STORES_SPEC, "dest": {"type": "path", "required": True}, "name": {"type": "str", "default": "latest"}},
+        vault=False,
+    )
+    options = module.params
+    module.run(lambda: fetch(options["stores"], options["name"], Path(options["dest"])))
+
+
+if __name__ == "__main__":
+    main()
