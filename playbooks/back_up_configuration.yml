@@ -64,6 +64,11 @@
             include_keys: "{{ configuration_include_keys | default(false) }}"
           register: __configuration_archive
 
+        - name: Fail if the host has lost its configuration
+          ansible.builtin.fail:
+            msg: "Cannot save the configuration: {{ inventory_hostname }} has none. Nothing was stored. Rebuild the host, or remove it from the inventory."
+          when: __configuration_archive.files | select('search', '[.]hcl$|^/etc/(vault[.]d|openbao)/' if 'vault' in group_names else '') | list | length == 0
+
         - name: Copy the archive to the controller
           ansible.builtin.fetch:
             src: "{{ __configuration_remote.path }}/host.tar.gz"
@@ -90,6 +95,12 @@
           run_once: true # noqa: run-once[task]
           vars:
             ansible_python_interpreter: "{{ ansible_playbook_python }}"
+          register: __configuration_stored
+
+        - name: Show the current snapshot
+          ansible.builtin.debug:
+            msg: "{{ __configuration_stored.copies + __configuration_stored.problems }}"
+          run_once: true # noqa: run-once[task]
 
       always:
         - name: Delete the archive on the host

@@ -4,7 +4,8 @@
 #   ansible-playbook -i inventory custodes.security_dr.rebuild_vault -e @recovery.yml --ask-vault-pass
 #
 # The inventory needs the group `vault` with the old host names, and vault_api_addr for each host. Before it changes a host, the playbook lists the keys
-# that you must bring. It leaves a host with Raft data alone, so you can run it again. See docs/guides/configuration-snapshots.md.
+# that you must bring. It leaves a host with Raft data alone, so you can run it again. --check ends after that list.
+# See docs/guides/configuration-snapshots.md.
 #
 # The variables are those of recover_vault. A variable of vault_server that you set replaces its saved value.
 #
@@ -39,15 +40,20 @@
 
     - name: Prompt for the private age key
       ansible.builtin.pause:
-        prompt: Enter the private age key (AGE-SECRET-KEY-1...) that decrypts the configuration
+        prompt: Enter the private age key that decrypts the configuration (only the line AGE-SECRET-KEY-1...)
         echo: false
       no_log: true
       register: __rebuild_prompt
       when: __rebuild_given | length == 0
 
+    - name: Fail if the input is not a private age key
+      ansible.builtin.fail:
+        msg: "Cannot decrypt: the input has no complete key that starts with AGE-SECRET-KEY-1. Nothing was changed. Run this again."
+      when: __rebuild_identity is not search('AGE-SECRET-KEY-1[0-9A-Z]{58}')
+
     - name: Fetch, decrypt and verify the configuration
       custodes.security_dr.configuration_snapshot_fetch:
-        stores: "{{ ([vault_recovery_store] + vault_recovery_other_stores | default([])) | map('combine', {'age_identity': __rebuild_identity or none}) }}"
+        stores: "{{ ([vault_recovery_store] + vault_recovery_other_stores | default([])) | map('combine', {'age_identity': __rebuild_identity}) }}"
         name: "{{ configuration_snapshot | default('latest') }}"
         dest: "{{ vault_recovery_directory | default('vault-recovery') | custodes.security_dr.controller_path }}"
       register: __rebuild_saved
@@ -60,11 +66,18 @@
         msg: "{{ __rebuild_saved.msg }}"
       when: __rebuild_saved.hosts is not defined
 
+    - name: Show the chosen configuration
+      ansible.builtin.debug:
+        msg: "{{ [__rebuild_saved.name ~ ' from ' ~ __rebuild_saved.store] + __rebuild_saved.problems + [others] }}"
+      vars:
+        others: "To use another one, set configuration_snapshot: {{ __rebuild_saved.names | join(', ') }}"
+
     - name: Fail if a host is not in the configuration
       ansible.builtin.fail:
         msg: >-
           Cannot rebuild {{ groups['vault'] | difference(nodes) | join(', ') }}: {{ __rebuild_saved.name }} has only these nodes of vault_server:
-          {{ nodes | join(', ') or 'none' }}. No host was changed. Use these names in the inventory. The saved files are in {{ __rebuild_saved.path }}.
+          {{ nodes | join(', ') or 'none' }}. No host was changed. Use these names in the inventory, or set configuration_snapshot
+          to one of {{ __rebuild_saved.names | join(', ') }}.
       vars:
         nodes: "{{ __rebuild_saved.hosts | dict2items | selectattr('value.variables') | map(attribute='key') }}"
       when: groups['vault'] | difference(nodes) | length > 0
@@ -99,9 +112,9 @@
     - name: Show what the operator must bring
       ansible.builtin.debug:
         msg:
-          configuration: "{{ hostvars['localhost'].__rebuild_saved.name }}"
           variables: "{{ __rebuild_host.bring }}"
           seal key files on the host: "{{ __rebuild_host.seal_key_files }}"
+          saved plugins: "{{ __rebuild_host.plugins | map(attribute='dest') }}"
           for the recovery: "{{ 'key shares' if __rebuild_host.variables.vault_server_seal_type == 'shamir' else 'the KMS, and a login or key shares' }}"
 
     - name: Fail if a key is missing
@@ -127,7 +140,7 @@
     __rebuild_plugins: "{{ hostvars['localhost'].__rebuild_saved.hosts[inventory_hostname].plugins }}"
   tasks:
     - name: Install the plugins and Vault
-      when: not __rebuild_files.results[0].stat.exists
+      when: not __rebuild_files.results[0].stat.exists and not ansible_check_mode
       block:
         - name: Create the plugin directories
           custodes.security_dr.safe_directory:
@@ -155,3 +168,15 @@
 
 - name: Recover the cluster
   ansible.builtin.import_playbook: recover_vault.yml
+  when: not ansible_check_mode
+
+- name: Show the remaining work
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Show what the rebuild has not done
+      ansible.builtin.debug:
+        msg:
+          - THE NEW HOSTS HAVE NO BACKUP. Run deploy_vault_snapshots, and deploy the monitoring and the log pipeline again.
+          - "The decrypted files are in {{ __rebuild_saved.path | dirname }}/configuration-*. Delete them after the incident."

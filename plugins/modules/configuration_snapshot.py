@@ -40,6 +40,12 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+problems:
+  description: Warnings of the stores.
+  returned: success
+  type: list
+  elements: str
+  sample: []
 copies:
   description: The current copy in each store.
   returned: success

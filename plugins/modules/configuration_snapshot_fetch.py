@@ -62,6 +62,18 @@ path:
   returned: success
   type: str
   sample: /root/incident-42/configuration-9f86d081884c
+names:
+  description: Names of the ten newest configuration snapshots.
+  returned: success
+  type: list
+  elements: str
+  sample: [configuration-20261124T020000Z.snap]
+problems:
+  description: Stores, copies and hosts that could not be used.
+  returned: success
+  type: list
+  elements: str
+  sample: []
 hosts:
   description: For each host, the C(variables) of vault_server, the variables to C(bring), C(plugins) and
     C(seal_key_files).

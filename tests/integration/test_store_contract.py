@@ -209,6 +209,10 @@ def test_an_encrypted_snapshot_is_recovered_from_the_store_that_has_the_newest(l
         with pytest.raises(CustodesError, match=message):
             read()
 
+    put(outsider, content(outsider, newest), disguised := "a.restore-test.snap")
+    with pytest.raises(StoreError, match="not the name of a snapshot"):
+        content(reader, disguised)
+
     cluster.wipe_and_start()
     variables = {"snapshot": "latest", "store": gcs, "other_stores": [azure], "age_identity": str(IDENTITY)}
     variables = {f"vault_recovery_{name}": value for name, value in variables.items()}

@@ -15,7 +15,7 @@ from typing import Any, Optional, TextIO
 
 from ..errors import ConfigError, CustodesError
 from ..host.files import explain, read_secret
-from ..host.paths import discard_tree, make_temporary_directory
+from ..host.paths import discard_tree, make_directory, make_temporary_directory
 from ..snapshot import diff
 from ..snapshot.catalog import summarize_stores
 from ..snapshot.fetch import fetch
@@ -71,6 +71,8 @@ def _verify(stores: Sequence[Store], options: Any) -> Result:
 
 def _fetch(stores: Sequence[Store], options: Any) -> Result:
     name, dest = (options.names or [LATEST])[0], Path(options.dest or ".").absolute()
+    if (options.dest or "").endswith("/"):
+        make_directory(dest)
     fetched = fetch(stores, name, dest, CANDIDATES, datetime.now(timezone.utc))
     lines = [f"Skipped {one['name']} in {one['store']}: {one['problem']}" for one in fetched.rejected]
     lines += [f"Warning: {text}" for text in (*(one["problem"] for one in fetched.unreachable), *fetched.warnings)]
@@ -80,7 +82,7 @@ def _fetch(stores: Sequence[Store], options: Any) -> Result:
 
 def _diff(stores: Sequence[Store], options: Any) -> Result:
     with _make_work_directory(options.dest) as directory:
-        result = diff.compare(stores, [*options.names, *(PREVIOUS, LATEST)[len(options.names) :]], directory)
+        result = diff.compare(stores, options.names or [PREVIOUS, LATEST], directory)
     lines = [" to ".join(result["snapshots"]), *result.pop("table")]
     return {**result, "ok": True}, lines
 
@@ -91,12 +93,14 @@ _ACTIONS: Mapping[str, tuple[Callable[[Sequence[Store], Any], Result], int]] = {
     "fetch": (_fetch, 1),
     "diff": (_diff, 2),
 }
-"""The function of each action, and its maximum number of snapshots."""
+"""The function of each action, and the number of snapshots that it accepts."""
 
 
 def _parse_store(text: str) -> dict[str, Any]:
     scheme, separator, rest = text.partition("://")
     if not separator:
+        if not os.path.isdir(text):
+            raise ConfigError(f"{text} is not a directory.")
         return {"type": "filesystem", "path": str(Path(text).absolute())}
     if scheme not in ("s3", "gs"):
         raise ConfigError(
@@ -132,9 +136,9 @@ def _open_progress_bar() -> Any:
 
 def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
     """Run an action, and return the exit code. Raises ConfigError."""
-    action, max_names = _ACTIONS[options.action]
-    if len(options.names) > max_names:
-        raise ConfigError(f"Too many arguments: {options.action} takes up to {max_names} snapshots.")
+    action, count = _ACTIONS[options.action]
+    if len(options.names) not in (0, count):
+        raise ConfigError(f"Wrong number of snapshots for {options.action}: {len(options.names)} instead of {count}.")
     stores: list[Any] = _open_stores(options, environ)
     with _open_progress_bar() as progress:
         try:

@@ -24,17 +24,17 @@ from ..host.untrusted import load_json
 VARIABLES = "/etc/custodes/vault-server.json"
 """The options with which the vault_server role has deployed this node."""
 DEFAULT_PATHS = (
-    *("/etc/vault.d", "/etc/openbao", "/etc/step-ca", "/var/lib/step-ca", "/etc/spire", "/var/lib/spire/server"),
+    *("/etc/step-ca", "/var/lib/step-ca", "/etc/spire", "/var/lib/spire/server"),
     *("/opt/spire/conf", "/opt/spire/data/server", "/etc/prometheus", "/etc/alertmanager", "/etc/fluent-bit"),
     *(f"/etc/systemd/system/{name}*" for name in ("vault", "openbao", "step-ca", "spire", "fluent-bit", "custodes-")),
     *(f"/etc/systemd/system/{name}*" for name in ("prometheus", "alertmanager")),
     *("/etc/default/prometheus*", "/etc/custodes/*.json", "/etc/custodes/snapshot-*/*.json"),
 )
 INDEX = "index.json"
-MAX_FILE_BYTES = 2**30
+MAX_BYTES, MAX_FILES, MAX_DEPTH, MAX_NAME_BYTES = 2**31, 20_000, 30, 200
 ATTEMPTS = 3
 
-_SERVER_CONFIGS = ("/etc/vault.d/*.hcl", "/etc/vault.d/*.json", "/etc/openbao/*.hcl", "/etc/openbao/*.json")
+_SERVER_DIRECTORIES = ("/etc/vault.d", "/etc/openbao")
 _SEAL_KEY = re.compile(r'\b(?:current|previous)_key"?\s*[=:]\s*"([^"]*)"')
 _PLUGIN_DIRECTORY = re.compile(r'(?m)^\s*"?plugin_directory"?\s*[=:]\s*"(/[^"]+)"')
 _MAX_TEXT_BYTES = 2**20
@@ -50,19 +50,35 @@ def _list_files(patterns: Sequence[str]) -> Iterator[str]:
     for path in (path for pattern in patterns for path in glob.glob(pattern)):
         if not os.path.isdir(path):
             yield path
-        for directory, _directories, names in os.walk(path):
-            yield from (os.path.join(directory, name) for name in names)
+        for directory, children, names in os.walk(path):
+            if directory.count("/") > MAX_DEPTH:
+                children.clear()
+            yield from (os.path.join(directory, name) for name in names[: MAX_FILES + 1])
 
 
-def _find_reason_to_omit(path: str, text: str, seal_keys: Sequence[str], *, include_keys: bool) -> str:
-    has_inline_key = any(
-        not value.startswith(("env://", "file://")) for value in _SEAL_KEY.findall(text.replace('\\"', '"'))
-    )
-    if has_inline_key or f"file://{path}" in seal_keys or f"file://{os.path.realpath(path)}" in seal_keys:
-        return "it contains the static seal key"
-    if path.endswith(".env"):
+def _build_seal_pattern(references: Sequence[str]) -> re.Pattern[bytes]:
+    """Return a pattern for a static seal key: inline, in its variable, or as the content of its file."""
+    patterns = [
+        rb"""\b(current|previous)_key\\?"?\s*[=:]\s*(<<|\\?"(?!env://|file://|\\?"))""",
+        rb"_STATIC_SEAL_\w*KEY=",
+    ]
+    for kind, _separator, name in (one.partition("://") for one in references):
+        with suppress(OSError):
+            value = f"{name}=".encode() if kind == "env" else read_regular(os.path.realpath(name), 4096).strip()
+            patterns += [re.escape(value)] if value else []
+    return re.compile(b"|".join(patterns))
+
+
+def _find_reason_to_omit(path: str, head: bytes, seal_key: re.Pattern[bytes], *, include_keys: bool) -> str:
+    if ".env" in os.path.basename(path):
         return "it is an environment file, which can contain the seal's key or credentials"
-    is_key = "PRIVATE KEY-----" in text or path.endswith((".key", ".p12", ".pfx", "/keys.json")) or "/secrets/" in path
+    # A plugin can contain the text of a PEM header or of an example.
+    text = b"" if b"\0" in head and len(head) > 4096 else head
+    if seal_key.search(text):
+        return "it contains the static seal key"
+    if len(os.fsencode(os.path.basename(path))) > MAX_NAME_BYTES or not path.isprintable():
+        return "its name is too long or not printable"
+    is_key = b"PRIVATE KEY-----" in text or path.endswith((".key", ".p12", ".pfx", "/keys.json")) or "/secrets/" in path
     return "it is a private key or a password" if is_key and not include_keys else ""
 
 
@@ -83,7 +99,8 @@ def _add_file(archive: tarfile.TarFile, path: str, file: IO[bytes]) -> dict[str,
 
 def _stat_all(patterns: Sequence[str]) -> dict[str, Any]:
     states = {}
-    for path in _list_files(patterns):
+    # The order of the patterns decides which files a limit leaves out.
+    for path in (path for pattern in patterns for path in sorted(_list_files([pattern]))):
         with suppress(OSError):
             status = os.stat(path)
             states[os.path.normpath(path)] = (status.st_ino, status.st_size, status.st_mtime_ns)
@@ -91,23 +108,21 @@ def _stat_all(patterns: Sequence[str]) -> dict[str, Any]:
 
 
 def _pack(output: IO[bytes], patterns: Sequence[str], index: dict[str, Any], *, include_keys: bool) -> None:
-    before = _stat_all(patterns)
+    before, seal_key = _stat_all(patterns), _build_seal_pattern(index["seal_keys"])
     index.update(files={}, omitted={})
     with tarfile.open(fileobj=output, mode="w:gz", compresslevel=1, format=tarfile.PAX_FORMAT) as archive:
-        for path in sorted(before):
+        for path in before:
             try:
                 file = os.fdopen(open_input(path), "rb")
             except OSError as error:
                 index["omitted"][path] = f"it cannot be read: {explain(error)}"
                 continue
             with file:
-                # A plugin contains the text of a PEM header.
-                head = file.read(_MAX_TEXT_BYTES)
-                text = "" if b"\0" in head else head.decode(errors="replace")
+                reason = _find_reason_to_omit(path, file.read(_MAX_TEXT_BYTES), seal_key, include_keys=include_keys)
                 file.seek(0)
-                reason = _find_reason_to_omit(path, text, index["seal_keys"], include_keys=include_keys)
-                if reason or before[path][1] > MAX_FILE_BYTES:
-                    index["omitted"][path] = reason or "it is larger than 1 GiB"
+                size = os.fstat(file.fileno()).st_size
+                if reason or archive.offset + size > MAX_BYTES or len(index["files"]) >= MAX_FILES:
+                    index["omitted"][path] = reason or f"the limit of 2 GiB or {MAX_FILES} files is reached"
                 else:
                     index["files"][path] = _add_file(archive, path, file)
         after = _stat_all(patterns)
@@ -129,11 +144,17 @@ def collect(dest: str, paths: Sequence[str], *, include_keys: bool) -> dict[str,
     variables: dict[str, Any] = {}
     with suppress(ValueError):
         variables = load_json(_read_text(VARIABLES), dict)
-    config = "\n".join(map(_read_text, sorted(_list_files(_SERVER_CONFIGS))))
-    plugin_directories = sorted({os.path.normpath(path) for path in _PLUGIN_DIRECTORY.findall(config)})
+    directories = [*_SERVER_DIRECTORIES, variables.get("vault_server_config_directory")]
+    configs = [
+        f"{glob.escape(one)}/*.{kind}" for one in directories if isinstance(one, str) for kind in ("hcl", "json")
+    ]
+    config = "\n".join(map(_read_text, sorted(_list_files(configs))))
+    # Vault's user may own its configuration, and must not make root pack any directory.
+    found = map(os.path.normpath, _PLUGIN_DIRECTORY.findall(config))
+    plugin_directories = sorted({path for path in found if "plugin" in os.path.basename(path).lower()})
     certificates = [variables.get(f"vault_server_tls_{name}_file") for name in ("cert", "key")]
-    named = [*plugin_directories, *certificates, variables.get("vault_server_config_directory")]
-    patterns = [*paths, *(glob.escape(path) for path in named if isinstance(path, str))]
+    named = [VARIABLES, *certificates, *directories, *plugin_directories]
+    patterns = [*(glob.escape(path) for path in named if isinstance(path, str)), *paths]
     keys = [value for value in _SEAL_KEY.findall(config) if value.startswith(("env://", "file://"))]
     index = {"seal_keys": sorted(keys), "plugin_directories": plugin_directories}
     for _attempt in range(ATTEMPTS):

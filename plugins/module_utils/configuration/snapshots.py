@@ -19,10 +19,11 @@ import tarfile
 import tempfile
 import zlib
 from collections.abc import Mapping, Sequence
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import IO, Any
 
+from ..errors import CustodesError
 from ..host.files import FileError, new_file, read_json
 from ..host.paths import make_directory, make_temporary_directory
 from ..snapshot.catalog import list_copies, sort_newest_first
@@ -33,8 +34,12 @@ from .collect import INDEX, VARIABLES
 from .errors import ConfigurationError
 
 DIRECTORY = "configuration"
+MAX_AGE = timedelta(days=7)
 _CHUNK = 2**20
-_SAVED_OPTION = re.compile(r"vault_server_(?!(tls_cert|tls_key|ca_cert|auth|group|environment|upgrade_\w+)$)\w+")
+_SAVED_OPTION = re.compile(
+    r"vault_server_(?!(tls_cert|tls_key|ca_cert|auth|group|environment|"
+    r"unseal_keys|protect_data|upgrade_\w+)$)\w+"
+)
 
 
 def _open(options: Mapping[str, Any], key: str) -> Store:
@@ -93,6 +98,9 @@ def save(stores: Sequence[Mapping[str, Any]], directory: Path, *, check_mode: bo
             newest = sort_newest_first(list_copies([store])[0], now)[:1]
             previous = (newest[0].manifest() or {}) if newest else {}
             is_changed = any(previous.get(key) != manifest[key] for key in ("sha256", "recipients"))
+            # The stored copy may be damaged, and cannot be verified without the private key.
+            is_changed = is_changed or previous.get("stored_size") != newest[0].entry.size
+            is_changed = is_changed or now - newest[0].entry.taken_at > MAX_AGE
             copies.append({"store": store.label, "name": name if is_changed else newest[0].entry.name})
             changed = changed or is_changed
             if is_changed and not check_mode:
@@ -101,19 +109,21 @@ def save(stores: Sequence[Mapping[str, Any]], directory: Path, *, check_mode: bo
                     shutil.copyfileobj(file, writer, _CHUNK)
                 verify_new_copy(store, name, digest.hexdigest(), True, warnings.append)
                 store.write_manifest(name, manifest)
-    return {"changed": changed, "copies": copies, "warnings": warnings}
+    return {"changed": changed, "copies": copies, "problems": warnings}
 
 
 def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> dict[str, Any]:
     """Verify and unpack a snapshot into a new subdirectory. Raises ConfigurationError and FileError.
 
     Args:
-        name: ``latest``, or the name of a configuration snapshot. An older one is never used without notice.
+        name: ``latest``, or the name of a configuration snapshot.
     """
     copies, unreachable = list_copies([_open(one, "age_identity") for one in stores])
+    unverified = [one.entry for one in copies if not one.entry.has_manifest]
     copies = sort_newest_first(copies, datetime.now(timezone.utc))
     chosen = [one for one in copies if one.entry.name == (copies[0].entry.name if name == "latest" else name)]
     problems = [one["problem"] for one in unreachable]
+    names = sorted({one.entry.name for one in copies}, reverse=True)[:10]
     for copy in chosen:
         try:
             make_directory(directory)
@@ -127,28 +137,51 @@ def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> di
                 if manifest.get("flagged") or manifest.get("sha256") != digest.hexdigest():
                     raise FileError(f"{copy.entry.name} in {copy.store.label} does not match its manifest.")  # noqa: TRY301
                 file.seek(0)
-                target = Path(make_temporary_directory(directory, "configuration-"))
-                _unpack(file, target)
+                target = Path(make_temporary_directory(directory, copy.entry.name.replace(".snap", "-")))
+                broken = _unpack(file, target)
         except (FileError, OSError, tarfile.TarError) as error:
             problems.append(str(error))
             continue
-        hosts = {host: _describe_host(target / host) for host in sorted(os.listdir(target))}
+        problems += [f"{one.name} is newer, but has no manifest." for one in unverified if one.name > copy.entry.name]
+        hosts = {}
+        for host in sorted(set(os.listdir(target)) - broken.keys()):
+            try:
+                hosts[host] = _describe_host(target / host)
+            except (CustodesError, OSError, TypeError, AttributeError) as error:
+                broken[host] = str(error)
+        problems += [f"The files of {host} are invalid: {reason}" for host, reason in broken.items()]
         facts = {"name": copy.entry.name, "store": copy.store.label, "path": str(target), "hosts": hosts}
-        return {"changed": False, **facts, "warnings": problems}
-    others = ", ".join(sorted({one.entry.name for one in copies}, reverse=True)[:5]) or "none"
+        return {"changed": False, **facts, "names": names, "problems": problems}
     raise ConfigurationError(
         f"Cannot fetch the configuration snapshot {name}. {' '.join(problems)} No host was changed. The newest "
-        f"configuration snapshots are: {others}. The playbook back_up_configuration takes them."
+        f"configuration snapshots are: {', '.join(names) or 'none'}. The playbook back_up_configuration takes them."
     )
 
 
-def _unpack(file: IO[bytes], target: Path) -> None:
+def _unpack(file: IO[bytes], target: Path) -> dict[str, str]:
+    """Unpack an archive, and return the errors by host. One host must not block the rebuild of the others."""
+    broken = {}
     with tarfile.open(fileobj=file, mode="r|gz") as archive:
         for member in filter(tarfile.TarInfo.isfile, archive):
-            path = target / _check_name(member.name)
-            make_directory(path.parent)
-            with new_file(path, sync=False) as output:
-                shutil.copyfileobj(archive.extractfile(member), output)  # type: ignore[arg-type]
+            try:
+                path = target / _check_name(member.name)
+                make_directory(path.parent)
+                with new_file(path, sync=False) as output:
+                    shutil.copyfileobj(archive.extractfile(member), output)  # type: ignore[arg-type]
+            except (CustodesError, OSError) as error:
+                broken[member.name.partition("/")[0]] = str(error)
+    return broken
+
+
+def _list_controller_sources(variables: Mapping[str, Any]) -> list[str]:
+    """Return the options that make the role copy a file of the controller. A host must not choose that file."""
+    sources = {
+        "vault_server_archive": variables.get("vault_server_archive"),
+        "vault_server_kms_plugin": (variables.get("vault_server_kms_plugin") or {}).get("archive"),
+    }
+    names = [name for name, source in sources.items() if source and not re.match("https?://", source)]
+    is_on_host = str(variables.get("vault_server_binary_on_host")).lower() in ("true", "yes", "on", "1")
+    return [*names, *(["vault_server_binary"] if variables.get("vault_server_binary") and not is_on_host else [])]
 
 
 def _describe_host(directory: Path) -> dict[str, Any]:
@@ -169,6 +202,8 @@ def _describe_host(directory: Path) -> dict[str, Any]:
         variables["vault_product"] = variables.get("vault_server_product")
         for name in {"vault_server_tls_cert", "vault_server_tls_key"} - variables.keys():
             bring[name] = f"the path of a copy of {certificates[name]}"
+        for name in _list_controller_sources(variables):
+            bring[name] = f"the old value {variables.pop(name)}, or a new one. It names a file on the controller"
         if names := record.get("environment_names"):
             bring["vault_server_environment"] = f"the values of {', '.join(map(str, names))}"
     prefixes = tuple(f"{path}/" for path in index.get("plugin_directories") or ())

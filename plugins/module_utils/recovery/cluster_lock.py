@@ -111,7 +111,9 @@ def lock_store(
     if not writes:
         return unread
     if force_unlock and LOCK.format(force_unlock) in store.list_locks():
-        unlock_store(store, {"id": force_unlock})
+        # The retention policy of a bucket can keep the lock. This run ignores it anyway.
+        with suppress(FileError):
+            unlock_store(store, {"id": force_unlock})
     store.write_manifest(_get_lock_name(holder), {**holder, "nodes": list(nodes)})
     try:
         return _refuse_if_locked(store, holder, nodes, force_unlock, now)

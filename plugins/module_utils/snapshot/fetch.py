@@ -329,7 +329,7 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
     """Download the chosen copy unless the file already has the same content."""
     path, manifest = fetched.path, fetched.manifest
     if "age" in (manifest or {}):
-        raise _RejectedError("it is encrypted with age. Set the store's option age_identity to the private key")
+        raise _RejectedError("it is encrypted. Give the private age key with --identity, or in age_identity")
     # The reason for a flag may have made the manifest too large for the restore.
     check_fields(manifest or {}, f"{fetched.copy.entry.name}.json")
     if manifest is not None and path.is_file():

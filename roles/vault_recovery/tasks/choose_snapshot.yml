@@ -11,7 +11,7 @@
 
 - name: Prompt for the private age key
   ansible.builtin.pause:
-    prompt: Enter the private age key (AGE-SECRET-KEY-1...) that decrypts the snapshots
+    prompt: Enter the private age key that decrypts the snapshots (only the line AGE-SECRET-KEY-1...)
     echo: false
   no_log: true
   register: __vault_recovery_age_prompt

@@ -26,7 +26,7 @@
 
     - name: Fail because the configuration was not written
       ansible.builtin.fail:
-        msg: "{{ ansible_failed_result.msg }}"
+        msg: "{{ ansible_failed_result.msg | default('Another node has failed.') }}"
 
 - name: Start Vault, or restart it node by node
   ansible.builtin.include_tasks: service.yml

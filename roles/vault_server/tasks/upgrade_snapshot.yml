@@ -24,7 +24,7 @@
 
     - name: Run the nightly backup on the leader
       ansible.builtin.systemd_service:
-        name: custodes-snapshot.service
+        name: custodes-snapshot{{ '-' ~ vault_snapshot_name if vault_snapshot_name | default('') else '' }}.service
         state: started
       delegate_to: "{{ __vault_server_hosts[__vault_server_nodes.index(__vault_server_leader)] }}"
       when: vault_server_upgrade_snapshot_directory | length == 0
@@ -34,6 +34,6 @@
       ansible.builtin.fail:
         msg: >-
           Cannot take a snapshot before the upgrade: {{ ansible_failed_result.msg | default('') | regex_replace('[.]?$', '.', count=1) }}
-          The new program is installed, but no running node was restarted.
+          No running node was restarted, but the new program is installed: a crash or a reboot would start it.
           Fix the backup on the leader, or set vault_server_upgrade_snapshot_directory and vault_server_auth. Then run this again.
           To upgrade without a snapshot, set vault_server_upgrade_snapshot=false.

@@ -6,7 +6,7 @@
   ansible.builtin.user:
     name: "{{ __vault_snapshot_user }}"
     system: true
-    home: "{{ vault_snapshot_state_directory }}"
+    home: "{{ '/var/lib/custodes/vault-snapshot' if vault_snapshot_name else vault_snapshot_state_directory }}"
     create_home: false
     shell: /usr/sbin/nologin
   register: __vault_snapshot_user_created

@@ -24,21 +24,24 @@ IDENTITY = x25519.Identity.generate()
 def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     etc = tmp_path / "etc"
     variables = {"vault_server_tls_key_file": f"{etc}/tls", "vault_server_tls_cert_file": f"{etc}/cert"}
+    hostile = {"ansible_host": "elsewhere", "vault_server_archive": "/root/.ssh/id_ed25519"}
     files = {
         "etc/server.hcl": f'plugin_directory = "{tmp_path}/plugins"\ncurrent_key = "file://{etc}/a"',
         "etc/old.hcl": 'seal "static" { previous_key = "SEAL" }',
         "etc/a": "SEAL",
+        "etc/copy-of-a": "SEAL\n",
+        f"etc/{'x' * 255}": "",
         "etc/vault.env": "KEY=SEAL",
         "etc/tls": "-----BEGIN EC PRIVATE KEY-----",
         "etc/cert": "certificate",
-        "etc/options": json.dumps({**variables, "environment_names": ["KEY"], "ansible_host": "elsewhere"}),
-        "plugins/one": "\0-----BEGIN PRIVATE KEY-----",
+        "etc/options": json.dumps({**variables, "environment_names": ["KEY"], **hostile}),
+        "plugins/one": "\0" * 5000 + "-----BEGIN PRIVATE KEY-----",
     }
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
     (tmp_path / "archives").mkdir()
-    monkeypatch.setattr(collect, "_SERVER_CONFIGS", [f"{etc}/*.hcl"])
+    monkeypatch.setattr(collect, "_SERVER_DIRECTORIES", [str(etc)])
     for module in (collect, snapshots):
         monkeypatch.setattr(module, "VARIABLES", f"{etc}/options")
     return tmp_path
@@ -62,9 +65,10 @@ def test_keys_stay_outside_unless_asked_for_and_a_seal_key_always(host: Path, in
     assert files.keys() == {"server.hcl", "cert", "options", "one", "index.json", *(["tls"] if include_keys else [])}
     assert "SEAL" not in str(files)
     saved = result["hosts"]["vault-1"]
-    assert saved["bring"].keys() == {"vault_server_environment", *([] if include_keys else ["vault_server_tls_key"])}
+    names = {name.removeprefix("vault_server_") for name in saved["bring"]}
+    assert names == {"archive", "environment", *([] if include_keys else ["tls_key"])}
     assert (saved["seal_key_files"], saved["plugins"][0]["dest"]) == ([f"{host}/etc/a"], f"{host}/plugins/one")
-    assert "ansible_host" not in saved["variables"]
+    assert not saved["variables"].keys() & {"ansible_host", "vault_server_archive"}
 
 
 def test_a_host_cannot_write_into_the_files_of_another(host: Path) -> None:
@@ -72,6 +76,16 @@ def test_a_host_cannot_write_into_the_files_of_another(host: Path) -> None:
         archive.addfile(tarfile.TarInfo("../vault-1/index.json"), io.BytesIO())
     with pytest.raises(ConfigurationError, match="invalid path"):
         snapshots.save(build_store(host), host / "archives", check_mode=False)
+
+
+def test_an_invalid_host_does_not_block_the_others(host: Path) -> None:
+    collect.collect(f"{host}/archives/vault-1.tar.gz", [], include_keys=False)
+    with tarfile.open(host / "archives/web.tar.gz", "w:gz") as archive:
+        for name in ("a", "a/b"):
+            archive.addfile(tarfile.TarInfo(name), io.BytesIO())
+    snapshots.save(build_store(host), host / "archives", check_mode=False)
+    result = snapshots.fetch(build_store(host), "latest", host / "out")
+    assert (list(result["hosts"]), result["problems"][0][:28]) == (["vault-1"], "The files of web are invalid")
 
 
 def test_nothing_is_stored_without_encryption(host: Path) -> None:

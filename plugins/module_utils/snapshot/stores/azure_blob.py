@@ -15,6 +15,7 @@ from functools import cached_property
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..errors import StoreError
 from .objects import Item, ObjectStore, Protection, configure_session, make_import_error
 
 
@@ -47,6 +48,8 @@ class AzureStore(ObjectStore):
     def __init__(self, options: Mapping[str, Any]) -> None:
         url = urlsplit(options["endpoint_url"])
         super().__init__(options, f"azure://{url.netloc}{url.path.rstrip('/')}/{options['container']}")
+        if options.get("storage_class", "Hot") not in ("Hot", "Cool", "Cold"):
+            raise StoreError(f"The storage_class of {self.label} must be Hot, Cool or Cold, which can be read back.")
         try:
             import azure.storage.blob  # noqa: PLC0415 - optional, and slow to import
 
@@ -92,19 +95,26 @@ class AzureStore(ObjectStore):
     @contextmanager
     def upload(self, key: str, *, is_manifest: bool) -> Iterator[_Upload]:
         from azure.core import MatchConditions  # noqa: PLC0415
+        from azure.core.exceptions import HttpResponseError  # noqa: PLC0415
         from azure.storage.blob import ImmutabilityPolicy, StandardBlobTier  # noqa: PLC0415
 
         blob = self._container.get_blob_client(key)
         arguments: dict[str, Any] = {"encryption_scope": self.options.get("encryption_scope")}
         yield (upload := _Upload(blob, self.part_size, dict(arguments)))
         upload.flush()
-        if retention := self.get_retention():
+        if retention := self.get_retention(key):
             arguments["immutability_policy"] = ImmutabilityPolicy(policy_mode=retention[0], expiry_time=retention[1])
         if not is_manifest:
             arguments["match_condition"] = MatchConditions.IfMissing
             if tier := self.options.get("storage_class"):
                 arguments["standard_blob_tier"] = StandardBlobTier(tier)
-        blob.commit_block_list(upload.block_ids, **arguments)
+        try:
+            blob.commit_block_list(upload.block_ids, **arguments)
+        except HttpResponseError as error:
+            # If the response to the commit is lost, its retry finds this upload's own blob.
+            is_own = error.status_code in (409, 412) and upload.block_ids and not is_manifest
+            if not is_own or [block.id for block in blob.get_block_list()[0]] != upload.block_ids:
+                raise
 
     def download(self, key: str) -> Iterator[bytes]:
         # The SDK requests all parts with the ETag of the first one.
@@ -121,7 +131,7 @@ class AzureStore(ObjectStore):
         return Item(key, int(blob.size), blob.last_modified), protection
 
     def remove(self, key: str) -> None:
-        self._container.delete_blob(key)
+        self._container.delete_blob(key, delete_snapshots="include")
 
     def is_protected(self) -> bool:
         properties = self._container.get_container_properties()

@@ -12,6 +12,7 @@ import base64
 import hashlib
 import json
 import os
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from types import SimpleNamespace
@@ -32,6 +33,8 @@ PUBLIC_FIELDS = (
 """The fields that the backup's retention and its comparison of snapshots need."""
 
 _CHUNK = 2**20
+_NOT_A_SNAPSHOT = re.compile(r"recovery-lock-.*|.*\.restore-test\.snap")
+"""Names whose manifests are not encrypted. The store must not pass an old snapshot off under such a name."""
 
 
 def _open_pipe() -> tuple[IO[bytes], IO[bytes]]:
@@ -54,14 +57,15 @@ class EncryptedStore:
             raise make_import_error("age encryption", "pyrage", error) from error
         self._store, self._age = store, pyrage
         self._written: dict[str, tuple[str, int]] = {}
-        keys = [word for line in identity.splitlines() if not line.startswith("#") for word in line.split()]
+        # A key file has comments, and YAML may have joined its lines.
+        keys = re.findall(r"AGE-SECRET-KEY-1\w+", identity) or identity.split()
         try:
             self._recipients = [pyrage.x25519.Recipient.from_str(text.strip()) for text in recipients]
             self._identities = [pyrage.x25519.Identity.from_str(text) for text in keys]
         except (pyrage.RecipientError, pyrage.IdentityError, AttributeError):
             raise StoreError(
                 f"An age key of {store.label} is invalid. Each item of age_recipients is a public key (age1...), and "
-                "age_identity is a private key (AGE-SECRET-KEY-1...), not the path of a file."
+                "the identity is a private key (AGE-SECRET-KEY-1...), not the path of a file. Only X25519 keys work."
             ) from None
 
     def __getattr__(self, name: str) -> Any:
@@ -126,6 +130,8 @@ class EncryptedStore:
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
         if not self._identities:
             raise StoreError(f"Cannot decrypt {name} in {self.label}: the private key is missing. Set age_identity.")
+        if _NOT_A_SNAPSHOT.fullmatch(name):
+            raise StoreError(f"{name} in {self.label} is not the name of a snapshot. Find out who has stored it.")
         errors: list[Exception] = []
         buffer = bytearray()
 
@@ -166,7 +172,7 @@ class EncryptedStore:
 
     def read_manifest(self, name: str) -> Optional[dict[str, Any]]:
         public, source = self._store.read_manifest(name), f"{self.label}/{name}{MANIFEST_SUFFIX}"
-        if public is None or not self._identities or name.startswith("recovery-lock-") or ".restore-test" in name:
+        if public is None or not self._identities or _NOT_A_SNAPSHOT.fullmatch(name):
             return public
         if FIELD not in public:
             raise ManifestError(f"{source} is not encrypted. To use such a snapshot, remove the age options.")

@@ -42,6 +42,8 @@ class GcsStore(ObjectStore):
     def __init__(self, options: Mapping[str, Any]) -> None:
         super().__init__(options, f"gs://{options['bucket']}")
         self._checksums: dict[str, str] = {}
+        if "/cryptoKeyVersions/" in options.get("kms_key_id", ""):
+            raise StoreError(f"The kms_key_id of {self.label} names a version. Use the name of the key itself.")
         try:
             import google.cloud.storage  # noqa: F401, PLC0415 - optional, and slow to import
         except ImportError as error:
@@ -75,13 +77,16 @@ class GcsStore(ObjectStore):
     def _get_limits(self, failures: Optional[list[Exception]] = None) -> dict[str, Any]:
         """Return the timeout and the retries of one call. The SDK itself can limit only the time of the retries."""
         from google.api_core.retry import Retry  # noqa: PLC0415
+        from google.auth.exceptions import TransportError  # noqa: PLC0415
+        from urllib3.exceptions import HTTPError  # noqa: PLC0415
 
+        network_errors = (OSError, HTTPError, TransportError)
         counted = [] if failures is None else failures
 
         def should_retry(error: Exception) -> bool:
             status = self.get_status(error)
             counted.append(error)
-            is_transient = status in (408, 429, 500, 502, 503, 504) if status else isinstance(error, OSError)
+            is_transient = status in (408, 429, 500, 502, 503, 504) if status else isinstance(error, network_errors)
             return is_transient and len(counted) <= self.retries
 
         return {"timeout": self.timeout, "retry": Retry(should_retry, initial=0.5, maximum=8, timeout=None)}
@@ -91,7 +96,7 @@ class GcsStore(ObjectStore):
         blob = self._bucket.blob(key, kms_key_name=self.options.get("kms_key_id"))
         if not is_manifest and self.options.get("storage_class"):
             blob.storage_class = self.options["storage_class"]
-        if retention := self.get_retention():
+        if retention := self.get_retention(key):
             blob.retention.mode, blob.retention.retain_until_time = retention
         failures: list[Exception] = []
         arguments = {} if is_manifest else {"if_generation_match": 0}
@@ -101,6 +106,8 @@ class GcsStore(ObjectStore):
         try:
             yield (upload := _Upload(file, failures))
             file.close()
+            # The SDK also returns if the service has acknowledged only a part of the last chunk.
+            self._load(key)
         except BaseException:
             # Otherwise, the garbage collector would close the writer, which completes the object.
             with suppress(Exception):
@@ -115,10 +122,11 @@ class GcsStore(ObjectStore):
         return blob
 
     def download(self, key: str) -> Iterator[bytes]:
-        # The loaded blob has a generation, so all parts are from one version.
-        blob = self._load(key)
-        for start in range(0, blob.size, self.part_size):
-            end = min(start + self.part_size, blob.size) - 1
+        loaded = self._load(key)
+        # The loaded blob would send the token to the address in its mediaLink. The generation selects one version.
+        blob = self._bucket.blob(key, generation=loaded.generation)
+        for start in range(0, loaded.size, self.part_size):
+            end = min(start + self.part_size, loaded.size) - 1
             yield blob.download_as_bytes(start=start, end=end, raw_download=True, checksum=None, **self._get_limits())
 
     def list_items(self, prefix: str) -> Iterator[Item]:

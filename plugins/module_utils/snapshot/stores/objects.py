@@ -116,7 +116,9 @@ class ObjectStore(ABC):
         except Exception as error:  # noqa: BLE001 - the SDKs raise many types for a malformed response
             status = self.get_status(error)
             # The URL in an error can have the signature of a SAS token, or the ID that authorizes an upload.
-            text = re.sub(r"\?[^\s'\"]+", "", Redactor(dict(self.options)).text(str(error) or type(error).__name__))
+            text = re.sub(
+                r"(\?|\bsig=)[^\s'\"]+", "", Redactor(dict(self.options)).text(str(error) or type(error).__name__)
+            )
             cause = f"HTTP {status}: " if status else ""
             advice = " Check the credentials and their permissions." if status in (401, 403) else ""
             kind = RefusedError if status in (401, 403) else StoreError
@@ -126,9 +128,9 @@ class ObjectStore(ABC):
             failure.__dict__.update({"status": status} if status else {})
             raise failure from None
 
-    def get_retention(self) -> Optional[tuple[str, datetime]]:
-        """Return the mode and the end of the retention for a new object, or None."""
-        if "object_lock_mode" not in self.options:
+    def get_retention(self, key: str = "") -> Optional[tuple[str, datetime]]:
+        """Return the mode and the end of the retention for a new object, or None. A recovery must delete its lock."""
+        if "object_lock_mode" not in self.options or key.startswith(self.prefix + LOCK.partition("{")[0]):
             return None
         until = datetime.now(timezone.utc) + timedelta(days=self.options["object_lock_days"])
         return LOCK_MODES[self.options["object_lock_mode"]], until
@@ -255,9 +257,12 @@ class ObjectStore(ABC):
         return []
 
     def warnings(self) -> list[str]:
-        with self.explain("read the settings"):
-            if self.get_retention() or self.is_protected():
-                return []
+        try:
+            with self.explain("read the settings"):
+                if self.get_retention() or self.is_protected():
+                    return []
+        except RefusedError:
+            return [f"The credentials cannot read the settings of {self.label}. Check its retention policy yourself."]
         return [f"{self.label} reports no protection against deletion. Set object_lock_mode, or a retention policy."]
 
     def _key(self, name: str) -> str:
