@@ -124,7 +124,7 @@ class Row:
 HEADER = ["what", "result", "goal", "", "ours", "without the collection"]
 
 
-def ratio(what: str, pairs: Iterable[tuple[Run, Run]], goal: float) -> Row:
+def ratio(what: str, pairs: Iterable[tuple[Run, Run]], goal: float | None) -> Row:
     """Return a row with the median ratio of the wall times of alternating runs."""
     pairs = list(pairs)
     value = statistics.median(ours.seconds / theirs.seconds for ours, theirs in pairs)

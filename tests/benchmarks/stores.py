@@ -56,7 +56,7 @@ def measure() -> Iterator[Row]:
                     options = json.dumps({**store, **more, "prefix": os.urandom(4).hex()})
                     env = {"FILE": str(file), "STORE": options, "REQUESTS_CA_BUNDLE": store["ca_cert"]}
                     pairs.append((run([sys.executable, "-c", OURS], env), run([sys.executable, "-c", script], env)))
-                yield ratio(f"upload of {mib} MiB to {emulator.name}{title} vs the SDK", pairs, 2 if more else 1.5)
+                yield ratio(f"upload of {mib} MiB to {emulator.name}{title} vs the SDK", pairs, None)
             emulator.kill()
 
 

@@ -85,10 +85,15 @@ def nodes(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator
 
 def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     inventory, cluster, restarts = nodes
+    (program := tmp_path / "new-version").write_text("#!/bin/sh\necho 'Vault v9.9.9, built today'\n")
+    program.chmod(0o755)
+    (snapshots := tmp_path / "snapshots").mkdir()
     variables = {
         "vault_server_config_directory": str(tmp_path / "vault.d"),
         "vault_server_data_path": str(tmp_path / "no-data"),
         "vault_server_auth": {"token": cluster.root_token},
+        "vault_server_upgrade_snapshot_directory": str(snapshots),
+        "__vault_server_program": str(program),
         # The role's module returns this if a file has changed since Vault started.
         "__vault_server_written": {"changed_paths": [], "newer_than_start": True},
         "pinned": "host_pinned",
@@ -112,6 +117,7 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     # Run a batch of one host, then a batch that starts with a host that does not use the role.
     output = run(play("vault-1:a:vault", strategy="linear", serial=[1, 3], any_errors_fatal=True))
     assert "REFUSED" not in output
+    assert list(snapshots.glob("*.snap"))
     assert sorted(name for name, _own, _others in restarts) == ["vault-1", "vault-2", "vault-3"]
     # Each node was a standby when it restarted, and all other nodes were available.
     assert [(own, others) for _name, own, others in restarts] == [(429, {200, 429})] * 3

@@ -43,7 +43,7 @@ _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 # Programs that are not checked, and the reason.
 UNCHECKED = {
     **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "tail", "python3"), "standard tool on every host"),
-    **dict.fromkeys(("df", "du", "timedatectl"), "standard tool on every host"),
+    **dict.fromkeys(("df", "du", "rsync", "timedatectl"), "standard tool on every host"),
     **dict.fromkeys(("cd", "export", "source"), "shell builtin"),
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
     "git": "it needs the repository's public address",

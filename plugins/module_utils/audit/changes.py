@@ -17,7 +17,7 @@ from ipaddress import ip_address, ip_network
 from itertools import groupby, islice
 from typing import IO, Any, Optional
 
-from ..host.untrusted import load_json
+from ..host.untrusted import load_object_at
 from . import kinds
 from .cluster import REFUSED
 from .entries import get_object, parse_exact_time
@@ -175,7 +175,7 @@ def write_changes(scan: Scan, timeline: Timeline, trust: Trust, file: IO[bytes])
         of_path: dict[tuple[str, str], dict[str, Any]] = {}
         for _key, _time, line in rows:
             file.write(f"{line}\n".encode())
-            row = load_json(line)
+            row = load_object_at(line, 0) or {}
             counts[row["kind"]] += 1
             if (key := (row["kind"], row["path"])) in of_path or len(of_path) < MAX_GROUPS:
                 _add_to_group(of_path.setdefault(key, {}), row)

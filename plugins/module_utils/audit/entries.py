@@ -67,16 +67,16 @@ def get_text(parent: Mapping[str, Any], name: str) -> str:
     if not isinstance(value, str):
         return ""
     # A user can paste a token into a path.
-    text = (_TOKEN.sub("********", value) if "." in value else value)[:MAX_TEXT]
+    text = (_TOKEN.sub("********", value) if len(value) > 22 and "." in value else value)[:MAX_TEXT]
     return text if text.isprintable() else ascii(text)[1:-1]
 
 
 def get_digest(parent: Mapping[str, Any], name: str) -> str:
     """Return the HMAC in a field, or the `digest` of a value in clear text. Empty if it is missing or redacted."""
     value = parent.get(name)
-    if not isinstance(value, str) or not value or "REDACTED" in value:
+    if not isinstance(value, str) or not value:
         return ""
-    return value if HMAC.fullmatch(value) else digest(value)
+    return value if HMAC.fullmatch(value) else "" if "REDACTED" in value else digest(value)
 
 
 def digest(value: str) -> str:
@@ -155,8 +155,8 @@ def list_pairs(entry: Entry) -> Iterator[tuple[str, str]]:
         # If a login carries an old token, OpenBao logs that token with the new accessor.
         if (auth := get_object(response, "auth")) and (issued := get_digest(auth, "client_token")) != token:
             pairs.append((issued, get_digest(auth, "accessor")))
-        wrapping = get_object(response, "wrap_info")
-        pairs.append((get_digest(wrapping, "token"), get_digest(wrapping, "accessor")))
+        if wrapping := get_object(response, "wrap_info"):
+            pairs.append((get_digest(wrapping, "token"), get_digest(wrapping, "accessor")))
         # A client can add any field to a request, and controls the content of a secret or of a wrapped response.
         path = str(request.get("path"))
         if path == "auth/token/lookup":

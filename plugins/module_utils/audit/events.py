@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
@@ -14,6 +15,8 @@ from .entries import Entry, get_digest, get_object, get_text
 
 BY_VALUE, ORPHANING, RENAMED, BY_NAME = "by value", "orphaning", "renamed", "by name"
 """Values of `Event.mode`."""
+
+_MAY_CHANGE = re.compile(r"creds/|snapshot$|callback$")
 
 
 class Event(NamedTuple):
@@ -52,10 +55,11 @@ class Event(NamedTuple):
 def to_event(entry: Entry, cluster: RestoredCluster) -> Optional[Event]:
     """Return the event, or None if the request changes nothing."""
     request, response = entry.request, entry.response
-    operation, path = get_text(request, "operation"), get_text(request, "path")
-    lease = get_text(get_object(response, "secret"), "lease_id")
-    if operation in ("list", "read") and not (lease or "creds/" in path or path.endswith(("snapshot", "callback"))):
+    lease = get_text(get_object(response, "secret"), "lease_id") if "secret" in response else ""
+    # Most entries are plain reads.
+    if request.get("operation") in ("list", "read") and not (lease or _MAY_CHANGE.search(str(request.get("path")))):
         return None
+    operation, path = get_text(request, "operation"), get_text(request, "path")
     namespace = get_text(get_object(request, "namespace"), "path")
     accessor, mount = get_text(request, "mount_accessor"), get_text(request, "mount_point")
     if not path.startswith(mount or "/"):
