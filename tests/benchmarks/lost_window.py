@@ -76,7 +76,7 @@ def measure() -> Iterator[Row]:
         total = sum(1 for _document in server.documents())
         bare = time.monotonic() - started
         result, record = review({"name": "search", "type": "opensearch", "url": server.url})
-        if record["sources"][0]["entries"] != total:
+        if sum(group["count"] for group in record["changes"]) != total // 10:
             raise BenchmarkError(f"The review has missed entries: {record['sources']}")
         note(f"OpenSearch: {result.seconds:.1f} s and {result.peak_mib:.0f} MiB; bare scroll: {bare:.1f} s")
         yield Row(f"review of {total} entries in OpenSearch vs a bare scroll", result.seconds / bare, "x")

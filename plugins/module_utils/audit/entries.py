@@ -99,7 +99,7 @@ def _parse_seconds(seconds: str, zone: str) -> float:
 
 
 def parse_entry(record: Union[str, Mapping[str, Any]]) -> Optional[Entry]:
-    """Return the audit entry in a line or in a backend's document. None if it is another log line.
+    """Return the audit entry in a line or in a backend's document. None for another line or a read request.
 
     The entry can follow a prefix, or be the message of a log shipper's record.
 
@@ -128,6 +128,10 @@ def parse_entry(record: Union[str, Mapping[str, Any]]) -> Optional[Entry]:
 def _decode(line: str) -> Mapping[str, Any]:
     # Every message of a shipper has this word too. The lines of other programs are skipped without parsing.
     if "operation" not in line and "hmac-sha256" not in line:
+        return _EMPTY
+    # The request of a plain read adds nothing to its response, and such requests are almost half of a log.
+    is_read_request = '"operation":"read"' in line and '"type":"response"' not in line and line.endswith(("}", "}\n"))
+    if is_read_request and not ("creds/" in line or "snapshot" in line or "callback" in line):
         return _EMPTY
     for start in _find_starts(line):
         if (document := load_object_at(line, start)) is not None:

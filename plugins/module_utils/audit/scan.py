@@ -67,7 +67,7 @@ class Coverage:
     """What one source has delivered.
 
     Attributes:
-        entries: the number of entries in the window and in the overlap, including duplicates.
+        entries: the number of entries in the window and in the overlap, with duplicates and without read requests.
         minutes: the minutes in which the canary had a response.
         devices: the audit devices whose HMAC of the marker the source contains, or UNKNOWN_DEVICE.
         is_raw: the source contains tokens in clear text.
