@@ -530,6 +530,6 @@ def test_real_test_processes_have_no_findings(start: Callable[..., int]) -> None
     pid = start([sys.executable, "-c", WAIT])
     assert scan_process(pid) == {}
     full_scan = processes.scan(Proc(), Options.from_config({}))
-    assert [
-        finding for finding in full_scan.findings if {pid, os.getpid()} & set(finding.evidence.get("pids", ()))
-    ] == []
+    own = [one for one in full_scan.findings if {pid, os.getpid()} & set(one.evidence.get("pids", ()))]
+    # In a clone below /tmp, .venv/bin/pytest really is a temporary script.
+    assert [one for one in own if one.rule != "process.temporary_script"] == []
