@@ -16,9 +16,10 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.audit.summary import summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.charts import duration
 from lab import Lab, LabError
-from lab.afternoon import enable_audit, run_canary
+from lab.afternoon import run_canary
 from lab.binaries import server
 from lab.cache import cache_directory
+from lab.canary import enable_audit
 from lab.playbook import RECOVER_VAULT, ROOT, Playbook
 from lab.progress import Progress, table
 from lab.restored import create_login, node_options
@@ -70,7 +71,7 @@ def start(lab: Lab, progress: Progress) -> tuple[VaultCluster, Seed]:
         # By default, a new node must be healthy for 10 s before it votes. The snapshot includes this setting.
         cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
     with progress.task("Enable the audit log, write secrets, policies and logins, and connect a database"):
-        enable_audit(cluster)
+        enable_audit(cluster, cluster.directory)
         seeded = seed(cluster, lab)
     if not seeded.dynamic_canaries:
         progress.note(f"This {cluster.server} has no database engine: the demo leaves out database credentials.")

@@ -17,7 +17,7 @@ from itertools import count, islice
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.scan import format_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.audit.scan import format_exact_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.objects import Cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from benchmarks._measure import BenchmarkError, Row, Run, main, note
@@ -42,11 +42,16 @@ def measure() -> Iterator[Row]:
     entries, tokens = (*map(int, sys.argv[1:]), *(1_000_000, 10_000)[len(sys.argv) - 1 :])
     with Lab() as lab:
         afternoon = Afternoon(make_origin(lab, "window", nodes=1, database=False))
-        directory, root, start = lab.directory, afternoon.origin.root_token, format_time(time.time())
+        directory, root, start = lab.directory, afternoon.origin.root_token, format_exact_time(time.time())
         login = {"url": afternoon.connection.url, "ca_cert": str(afternoon.cluster.ca_file), "token": root}
 
         def review(source: dict[str, Any]) -> tuple[Run, Any]:
-            options = {"start": start, "end": format_time(time.time()), "overlap": 0, "directory": f"{directory}/out"}
+            options = {
+                "start": start,
+                "end": format_exact_time(time.time()),
+                "overlap": 0,
+                "directory": f"{directory}/out",
+            }
             result = run_module(directory, "vault_lost_window_review", {**login, **options, "sources": [source]})
             return result, json.loads(Path(directory, "out/lost-window.json").read_text())
 
@@ -85,7 +90,7 @@ def measure() -> Iterator[Row]:
         live = Cluster(VaultClient(afternoon.connection, root))
         with ThreadPoolExecutor(8) as pool:
             list(pool.map(lambda _number: live.write("auth/token/create", {"policies": ["default"]}), range(tokens)))
-        start, offset = format_time(time.time()), afternoon.log.stat().st_size
+        start, offset = format_exact_time(time.time()), afternoon.log.stat().st_size
         # No live token has this accessor any more, so the review hashes all of them.
         afternoon.send("auth/token/revoke-accessor", accessor=afternoon.tokens["kept"]["accessor"])
         file.write_text(afternoon.log.read_text()[offset:])

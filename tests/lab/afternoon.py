@@ -20,25 +20,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.approle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 
+from .canary import enable_audit
 from .playbook import ROOT, Origin
 from .search import SearchServer
 from .seed import create_approle
-from .vault import VaultCluster, audit_stanza
+from .vault import VaultCluster
 
 APP = "auth/approle/role/app"
 VALUE = secrets.token_hex(12)
 TOKENS = ("by-accessor", "by-value", "self", "unused", "orphaning", "by-intruder", "kept", "custodes-agent")
-
-
-def enable_audit(cluster: VaultCluster) -> Path:
-    """Enable a file audit device on a cluster with an auto-unseal. Return the path of the log."""
-    log = cluster.directory / "audit.log"
-    if cluster.server.product == "Vault":
-        cluster.client().sys.enable_audit_device("file", options={"file_path": str(log)})
-    else:
-        cluster.configure(audit=audit_stanza(cluster.directory))
-        cluster.restart()
-    return log
 
 
 def run_canary(cluster: VaultCluster, token: str, directory: Path, **options: Any) -> dict[str, Any]:
@@ -76,7 +66,7 @@ class Afternoon:
 
     def __init__(self, origin: Origin) -> None:
         self.origin, self.cluster = origin, origin.cluster
-        self.log = enable_audit(self.cluster)
+        self.log = enable_audit(self.cluster, self.cluster.directory)
         self.has_namespaces = self.cluster.server.product != "Vault"
         self.journal: list[tuple[str, str]] = []
         self.connection = Connection(self.cluster.addresses[0], str(self.cluster.ca_file), proxies={})

@@ -23,14 +23,15 @@ GUIDE = ROOT / "docs" / "guides" / "vault-canary.md"
 
 
 def enable_audit(cluster: VaultCluster, directory: Path) -> Path:
-    """Enable a file audit device on a cluster with a Shamir seal. Return the path of the log."""
+    """Enable a file audit device. Return the path of the log."""
     if cluster.server.product == "Vault":
         cluster.client().sys.enable_audit_device("file", options={"file_path": str(directory / "audit.log")})
     else:
         cluster.configure(audit=audit_stanza(directory))
         cluster.stop()
         cluster.start()
-        cluster.unseal_all()
+        if not cluster.auto_unseal:
+            cluster.unseal_all()
         cluster.wait_ready_all()
     return directory / "audit.log"
 

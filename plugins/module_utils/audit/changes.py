@@ -22,7 +22,7 @@ from . import kinds
 from .cluster import REFUSED
 from .entries import get_object, parse_exact_time
 from .events import Event
-from .scan import Scan, format_time
+from .scan import Scan, format_exact_time
 from .spool import Change, is_confirmed
 
 LOST, MAYBE, OUTCOME_UNKNOWN = "lost", "maybe in the snapshot", "outcome unknown"
@@ -54,7 +54,7 @@ class Trust:
         if not event.is_response:
             return "the log has the request, but not its outcome"
         if self.until is not None and event.time > self.until:
-            return f"it is later than {format_time(self.until)}, so it may be an intruder's action"
+            return f"it is later than {format_exact_time(self.until)}, so it may be an intruder's action"
         return "its actor is excluded" if matches else ""
 
 
@@ -214,7 +214,7 @@ def _list_rows(scan: Scan, timeline: Timeline, trust: Trust) -> Iterator[tuple[s
         may_repeat = not trust.find_objection(event) and status == LOST and has_mount and is_confirmed(witnesses)
         row = {
             "path": path,
-            "time": format_time(event.time),
+            "time": format_exact_time(event.time),
             "kind": event.kind,
             "status": status,
             "version": event.version or None,

@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from ..host.deadline import run_within
-from .entries import CutLineError, get_digest, parse_entry
+from .entries import CutLineError, is_raw, parse_entry
 from .sources import Source
 
 SECONDS = 10.0
@@ -32,8 +32,7 @@ def check_delivery(sources: Sequence[Source], request_ids: Sequence[str]) -> dic
             for record in source.read(now - SEARCH_SECONDS, now + 60, lambda text: result.update(problem=text), words):
                 with suppress(CutLineError):
                     if (entry := parse_entry(record)) and entry.id in request_ids and source.accepts(entry):
-                        is_raw = get_digest(entry.request, "client_token").startswith("clear:")
-                        result.update(found=True, log_raw=result["log_raw"] or is_raw)
+                        result.update(found=True, log_raw=result["log_raw"] or is_raw(entry))
 
         if run_within(search, SECONDS) is not None:
             result["problem"] = f"{source.backend.name} did not finish the search in {SECONDS:g} s."

@@ -64,9 +64,11 @@ def get_object(parent: Mapping[str, Any], name: str) -> Mapping[str, Any]:
 def get_text(parent: Mapping[str, Any], name: str) -> str:
     """Return a field that is never secret, as printable text of a limited length. Empty if it is not a string."""
     value = parent.get(name)
-    if not isinstance(value, str):
-        return ""
-    # A user can paste a token into a path.
+    return clean_text(value) if isinstance(value, str) else ""
+
+
+def clean_text(value: str) -> str:
+    """Return printable text of a limited length, without any token that a user has pasted into a path."""
     text = (_TOKEN.sub("********", value) if len(value) > 22 and "." in value else value)[:MAX_TEXT]
     return text if text.isprintable() else ascii(text)[1:-1]
 
@@ -82,6 +84,11 @@ def get_digest(parent: Mapping[str, Any], name: str) -> str:
 def digest(value: str) -> str:
     """Return a keyed hash that replaces a value in clear text. It can be compared only within this process."""
     return "clear:" + hashlib.blake2b(value.encode(errors="replace"), key=_DIGEST_KEY, digest_size=16).hexdigest()
+
+
+def is_raw(entry: Entry) -> bool:
+    """Return whether the entry has its token in clear text."""
+    return get_digest(entry.request, "client_token").startswith("clear:")
 
 
 def parse_exact_time(text: object) -> float:
@@ -126,7 +133,7 @@ def parse_entry(record: Union[str, Mapping[str, Any]]) -> Optional[Entry]:
 
 
 def _decode(line: str) -> Mapping[str, Any]:
-    # Every message of a shipper has this word too. The lines of other programs are skipped without parsing.
+    # Skip the lines of other programs without parsing them.
     if "operation" not in line and "hmac-sha256" not in line:
         return _EMPTY
     # The request of a plain read adds nothing to its response, and such requests are almost half of a log.

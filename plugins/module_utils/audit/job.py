@@ -28,7 +28,7 @@ from .changes import Timeline, Trust, write_changes
 from .cluster import REFUSED, RestoredCluster
 from .entries import parse_exact_time
 from .errors import AuditError
-from .scan import Scan, Window, describe_coverage, format_time
+from .scan import Scan, Window, describe_coverage, format_exact_time
 from .sources import DAY, build_sources
 from .spool import Spool
 from .withdrawals import OPEN, PLANNED, Withdrawals
@@ -75,8 +75,9 @@ def _build_window(options: Mapping[str, Any], recovery: Mapping[str, Any]) -> Wi
     end = _parse_option("end", options["end"] or recovery.get("started_at"))
     if not 0 <= end - start <= MAX_DAYS * DAY or not 0 <= options["overlap"] <= DAY:
         raise AuditError(
-            f"Cannot review {format_time(start)} to {format_time(end)}: the end must be up to {MAX_DAYS} days after "
-            "the start, and the overlap up to one day. Nothing was changed. Set the start and the end of the window."
+            f"Cannot review {format_exact_time(start)} to {format_exact_time(end)}: the end must be up to {MAX_DAYS} "
+            "days after the start, and the overlap up to one day. Nothing was changed. Set the start and the end of "
+            "the window."
         )
     return Window(start, end, options["overlap"])
 
@@ -103,9 +104,9 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
     protected = [*options["protect"], *filter(None, dependencies["recovery_login"]["role"].split("/")[-1:])]
 
     def report(text: str) -> None:
-        append_line(directory / PROGRESS, f"{format_time(time.time())} {escape_line(text)}")
+        append_line(directory / PROGRESS, f"{format_exact_time(time.time())} {escape_line(text)}")
 
-    report(f"Reviewing {format_time(window.start)} to {format_time(window.end)}.")
+    report(f"Reviewing {format_exact_time(window.start)} to {format_exact_time(window.end)}.")
     try:
         with closing(Spool()) as spool, new_file(directory / CHANGES) as file:
             scan = Scan(cluster, window, spool, report)
@@ -124,17 +125,17 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
     record = {
         "format": 1,
         "review_id": os.urandom(8).hex(),
-        "reviewed_at": format_time(time.time()),
+        "reviewed_at": format_exact_time(time.time()),
         "operator": {**taken_by(), "display_name": cluster.own_token.get("display_name")},
         "cluster": cluster.identity,
         "recovery": recovery.get("file"),
         "window": {
-            "start": format_time(window.start),
-            "end": format_time(window.end),
+            "start": format_exact_time(window.start),
+            "end": format_exact_time(window.end),
             "seconds": round(window.end - window.start, 3),
             "minutes": len(window.minutes),
         },
-        "until": trust.until and format_time(trust.until),
+        "until": trust.until and format_exact_time(trust.until),
         "exclude_actors": list(trust.excluded),
         "coverage": describe_coverage(window, {minute for one in scan.coverage for minute in one.minutes}),
         "has_entries": any(one.last_time >= window.start for one in scan.coverage),
@@ -171,7 +172,7 @@ def repair(client: VaultClient, options: Mapping[str, Any], *, check_mode: bool)
     rebuilt: set[str] = set()
 
     def log(step: str, target: access.Target) -> None:
-        facts = {"time": format_time(time.time()), "review_id": record["review_id"], **taken_by(), "step": step}
+        facts = {"time": format_exact_time(time.time()), "review_id": record["review_id"], **taken_by(), "step": step}
         append_line(directory / REPAIRS, json.dumps({**facts, **target._asdict()}))
 
     def withdraw(target: access.Target) -> None:

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from ..vault.audit import CANARY, MARKER_FIELD
 from . import kinds
 from .cluster import RestoredCluster
-from .entries import HMAC, CutLineError, Entry, get_digest, get_object, get_text, list_pairs, parse_entry
+from .entries import HMAC, CutLineError, Entry, get_digest, get_object, get_text, is_raw, list_pairs, parse_entry
 from .events import Event, to_event
 from .sources import AUDIT_FILE, DAY, Record, Source
 from .spool import NODE_FILE, Spool
@@ -40,7 +40,7 @@ class Window(NamedTuple):
         return range(int(self.start // 60), int(self.end // 60) + 1)
 
 
-def format_time(unix_time: float) -> str:
+def format_exact_time(unix_time: float) -> str:
     """Return an RFC 3339 timestamp in UTC, with milliseconds."""
     return datetime.fromtimestamp(unix_time, timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
@@ -58,7 +58,7 @@ def describe_coverage(window: Window, covered: set[int]) -> dict[str, Any]:
     return {
         "covered_minutes": len(covered.intersection(window.minutes)),
         "gap_count": len(gaps),
-        "not_covered": [" to ".join(f"{format_time(60 * one)[:16]}Z" for one in gap) for gap in gaps[:MAX_GAPS]],
+        "not_covered": [" to ".join(f"{format_exact_time(60 * one)[:16]}Z" for one in gap) for gap in gaps[:MAX_GAPS]],
     }
 
 
@@ -95,7 +95,7 @@ class Coverage:
             "type": self.source.backend.type,
             "entries": self.entries,
             "cut_lines": self.cut_lines,
-            "last_entry_at": format_time(self.last_time) if self.last_time else None,
+            "last_entry_at": format_exact_time(self.last_time) if self.last_time else None,
             "devices": sorted(self.devices),
             "log_raw": self.is_raw,
             "problems": list(self.problems),
@@ -186,8 +186,7 @@ class Scan:
 
     def _identify(self, entry: Entry, coverage: Coverage) -> None:
         request = entry.request
-        if not coverage.is_raw and "client_token" in request:
-            coverage.is_raw = get_digest(request, "client_token").startswith("clear:")
+        coverage.is_raw = coverage.is_raw or is_raw(entry)
         path = request.get("path")
         if not (entry.is_response and isinstance(path, str) and (CANARY in path or "audit-hash/" in path)):
             return

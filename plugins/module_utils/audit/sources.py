@@ -27,7 +27,7 @@ from ..host.untrusted import DataError, check_types
 from ..logs.backends import Backend, call_api, validate_backend
 from ..logs.errors import LogsError, ResponseTooLargeError
 from ..logs.search_queries import MESSAGE_FIELDS
-from .entries import Entry, get_object, get_text
+from .entries import Entry, clean_text, get_object
 
 AUDIT_FILE = "audit_file"
 FILE_TYPES = (AUDIT_FILE, "file")
@@ -157,9 +157,7 @@ def _skip_line(part: bytes, file: IO[bytes]) -> str:
     """Read the rest of a long line, and return the request paths in it. A client can pad its request to any size."""
     paths: set[str] = set()
     while part:
-        paths.update(
-            get_text({"": path.decode(errors="replace")}, "") for path in _PATH.findall(part)[: 5 - len(paths)]
-        )
+        paths.update(clean_text(path.decode(errors="replace")) for path in _PATH.findall(part)[: 5 - len(paths)])
         part = b"" if part.endswith(b"\n") else file.readline(MAX_LINE)
     return ", ".join(sorted(paths))
 

@@ -16,7 +16,7 @@ from .access import CERTIFICATE, ENTITY, SECRET_ID, TOKEN, Target
 from .changes import Timeline, Trust, name_actor
 from .cluster import REFUSED
 from .events import BY_NAME, BY_VALUE, ORPHANING, RENAMED, Event
-from .scan import Scan, format_time
+from .scan import Scan, format_exact_time
 from .spool import Change, is_confirmed
 
 PLANNED, OPEN = "planned", "open"
@@ -245,7 +245,7 @@ class Withdrawals:
             **target._asdict(),
             "labels": list(labels),
             "path": claim.event.mount + claim.event.path,
-            "time": format_time(claim.event.time),
+            "time": format_exact_time(claim.event.time),
             "actor": name_actor(claim.event),
             "sources": self._scan.name_witnesses(claim.witnesses),
             "status": OPEN if claim.objection else PLANNED,
@@ -263,4 +263,4 @@ def _find_reversal(withdrawal: Event, other: Event) -> str:
     if other.time <= withdrawal.time or other.kind in (kinds.ENTITY_WRITTEN, kinds.ENTITY_DELETED):
         return ""
     action = "set again as a custom secret ID" if other.kind == kinds.SECRET_ID_CREATED else "enabled again"
-    return f"it may have been {action} at {format_time(other.time)} by {name_actor(other)}"
+    return f"it may have been {action} at {format_exact_time(other.time)} by {name_actor(other)}"

@@ -68,11 +68,16 @@ class Settings:
         # The canary retries by itself. The client would repeat a GET that has already created a lease.
         connection = replace(Connection.from_options(vault), retries=0, timeout=LATE_RESPONSE_SECONDS)
         texts["name"] = texts["name"] or urlsplit(connection.url).netloc
-        items = config.get("audit_backends") or []
-        is_list = isinstance(items, list) and all(isinstance(item, Mapping) for item in items)
-        if not is_list or any(one.is_file for one in build_sources(items)):
-            raise ConfigError("Configuration option 'audit_backends' must be a list of backends, without files.")
-        return cls(connection, vault, config.get("heartbeat"), **texts, audit_backends=build_sources(items))
+        backends = _read_audit_backends(config.get("audit_backends") or [])
+        return cls(connection, vault, config.get("heartbeat"), **texts, audit_backends=backends)
+
+
+def _read_audit_backends(items: Any) -> list[Source]:
+    if isinstance(items, list) and all(isinstance(item, Mapping) for item in items):
+        backends = build_sources(items)
+        if not any(backend.is_file for backend in backends):
+            return backends
+    raise ConfigError("Configuration option 'audit_backends' must be a list of backends, without files.")
 
 
 def _check_texts(texts: Mapping[str, Any]) -> None:

@@ -7,14 +7,14 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Protocol
 
 from ..errors import StoreError
-from ..names import SUFFIX
+from ..names import SUFFIX, taken_at
 
 MANIFEST_SUFFIX = ".json"
 LOCK = "recovery-lock-{}" + SUFFIX
@@ -147,6 +147,27 @@ def check_name(name: str) -> None:
             f"{name!r} is too long for a snapshot name: the limit is {MAX_NAME_BYTES} bytes, to leave room for the "
             "manifest suffix. Rename it, or use another snapshot."
         )
+
+
+def make_exists_error(location: object) -> StoreError:
+    """Return the error for a write to the name of an existing snapshot."""
+    return StoreError(
+        f"{location} already exists and was not overwritten. Check the clock of this host, and run this again."
+    )
+
+
+def describe_object(
+    name: str, size: int, modified: datetime, has_manifest: bool, has_test: bool = False
+) -> StoredSnapshot:
+    """Return the snapshot for an object in a bucket. The size in bytes comes from the service, and may be absurd."""
+    return StoredSnapshot(
+        name, taken_at(name, modified.timestamp()), min(max(size, 0), 2**63 - 1), has_manifest, has_test
+    )
+
+
+def has_neighbors(name: str, names: Container[str]) -> tuple[bool, bool]:
+    """Return whether a listing has the manifest of a snapshot, and the result of its restore test."""
+    return name + MANIFEST_SUFFIX in names, get_restore_test_name(name) + MANIFEST_SUFFIX in names
 
 
 def limit_size(chunks: Iterable[bytes], name: str, size: int) -> Iterator[bytes]:

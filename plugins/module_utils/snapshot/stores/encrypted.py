@@ -75,13 +75,14 @@ class EncryptedStore:
     def writer(self, name: str) -> Iterator[Any]:
         if not self._recipients:
             raise StoreError(f"Cannot encrypt {name} for {self.label}: age_recipients is not set.")
-        digest, sizes = hashlib.sha256(), [0]
+        digest, size = hashlib.sha256(), 0
         errors: list[Exception] = []
         source, sink = _open_pipe()
 
         def store(data: bytes) -> int:
+            nonlocal size
             digest.update(data)
-            sizes[0] += len(data)
+            size += len(data)
             # The library would replace an exception with its own.
             if not errors:
                 _collect(errors, lambda: writer.write(data))
@@ -106,7 +107,7 @@ class EncryptedStore:
                 encryption.result()
             if errors:
                 raise errors[0]
-        self._written[name] = (digest.hexdigest(), sizes[0])
+        self._written[name] = (digest.hexdigest(), size)
 
     def verify_ciphertext(self, name: str, *, read_back: bool) -> Optional[str]:
         """Verify a copy that this object has written. Return the method, or None if the copy is different."""

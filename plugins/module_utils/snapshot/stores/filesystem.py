@@ -27,8 +27,9 @@ from .base import (
     StoredSnapshot,
     check_name,
     find_ignored_names,
-    get_restore_test_name,
+    has_neighbors,
     is_valid_name,
+    make_exists_error,
     sort_newest_first,
 )
 
@@ -77,9 +78,7 @@ class FilesystemStore:
         path = self._path(name)
         self._make_directory()
         if os.path.lexists(path):
-            raise StoreError(
-                f"{path} already exists and was not overwritten. Check the clock of this host, and run this again."
-            )
+            raise make_exists_error(path)
         with new_file(path) as file:
             yield _FileWriter(file, path)
 
@@ -102,7 +101,7 @@ class FilesystemStore:
                     with suppress(FileNotFoundError):
                         status = entry.stat(follow_symlinks=False)
                         timestamp = taken_at(name, status.st_mtime)
-                        neighbors = (one + MANIFEST_SUFFIX in files for one in (name, get_restore_test_name(name)))
+                        neighbors = has_neighbors(name, files)
                         snapshots.append(StoredSnapshot(name, timestamp, status.st_size, *neighbors))
         except FileNotFoundError:
             self._check_parent()

@@ -19,16 +19,17 @@ from ...host.deadline import finish_in_time
 from ...redaction import Redactor
 from ..errors import InvalidResponseError, RefusedError, StoreError
 from ..manifest import MAX_LENGTH, parse_manifest
-from ..names import taken_at
 from .base import (
     LOCK,
     MANIFEST_SUFFIX,
     StoredSnapshot,
     Writer,
     check_name,
+    describe_object,
     find_ignored_names,
-    get_restore_test_name,
+    has_neighbors,
     is_valid_name,
+    make_exists_error,
     sort_newest_first,
 )
 from .filesystem import MAX_ENTRIES
@@ -139,10 +140,7 @@ class ObjectStore(ABC):
     def writer(self, name: str) -> Iterator[Writer]:
         key, action = self._key(name), f"upload {name}"
         if any(item.key == key for item in self._list(key, action)):
-            raise StoreError(
-                f"{self.label}/{name} already exists and was not overwritten. Check the clock of this host, and run "
-                "this again."
-            )
+            raise make_exists_error(f"{self.label}/{name}")
         interruption: Optional[BaseException] = None
         try:
             with self.explain(action), self.upload(key, is_manifest=False) as writer:
@@ -172,7 +170,7 @@ class ObjectStore(ABC):
         items = {item.key[len(self.prefix) :]: item for item in self._list(self.prefix, "list the snapshots")}
         self.ignored_names = find_ignored_names(items)
         return sort_newest_first(
-            _to_snapshot(name, item, *(one + MANIFEST_SUFFIX in items for one in (name, get_restore_test_name(name))))
+            describe_object(name, item.size, item.modified, *has_neighbors(name, items))
             for name, item in items.items()
             if is_valid_name(name)
         )
@@ -180,7 +178,7 @@ class ObjectStore(ABC):
     def look_up(self, name: str) -> StoredSnapshot:
         with self.explain(f"read {name}"):
             item = self.describe(self._key(name))[0]
-        return _to_snapshot(name, item, self.read_manifest(name) is not None)
+        return describe_object(name, item.size, item.modified, self.read_manifest(name) is not None)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
@@ -268,11 +266,6 @@ class ObjectStore(ABC):
     def _key(self, name: str) -> str:
         check_name(name)
         return self.prefix + name
-
-
-def _to_snapshot(name: str, item: Item, has_manifest: bool, has_test: bool = False) -> StoredSnapshot:
-    size = min(max(item.size, 0), 2**63 - 1)
-    return StoredSnapshot(name, taken_at(name, item.modified.timestamp()), size, has_manifest, has_test)
 
 
 def configure_session(session: Any, options: Mapping[str, Any]) -> Any:

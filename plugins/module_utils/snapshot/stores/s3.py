@@ -17,17 +17,18 @@ from ...host.deadline import SlowResponseError, finish_in_time
 from ...times import seconds_until
 from ..errors import ManifestError, RefusedError, StoreError
 from ..manifest import MAX_LENGTH, parse_manifest
-from ..names import taken_at
 from .base import (
     LOCK,
     MANIFEST_SUFFIX,
     MAX_NAME_BYTES,
     StoredSnapshot,
     check_name,
+    describe_object,
     find_ignored_names,
-    get_restore_test_name,
+    has_neighbors,
     is_valid_name,
     limit_size,
+    make_exists_error,
     sort_newest_first,
 )
 from .s3_client import Bucket, S3Error, S3RefusedError
@@ -45,10 +46,6 @@ class ArchivedManifestError(S3RefusedError, ManifestError):
 
 def _utc_now() -> datetime:
     return datetime.now(timezone.utc)
-
-
-def _clamp_size(size: int) -> int:
-    return min(max(size, 0), 2**63 - 1)
 
 
 class S3Store:
@@ -85,10 +82,7 @@ class S3Store:
         # One result is enough: if the key exists, it is the first of the keys with this prefix.
         pages = list_pages(self._bucket, "list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
         if any(entry["Key"] == key for entry in next(filter(None, (page.get("Contents") for page in pages)), ())):
-            raise StoreError(
-                f"{self.label}/{name} already exists and was not overwritten. Check the clock of this host, and run "
-                "this again."
-            )
+            raise make_exists_error(f"{self.label}/{name}")
         attributes = {"ContentType": "application/gzip", **self._attributes()}
         if self._options.get("storage_class"):
             attributes["StorageClass"] = self._options["storage_class"]
@@ -115,13 +109,7 @@ class S3Store:
                 objects[entry["Key"][len(self._bucket.prefix) :]] = entry
         self.ignored_names = find_ignored_names(objects)
         return sort_newest_first(
-            StoredSnapshot(
-                name,
-                taken_at(name, entry["LastModified"].timestamp()),
-                _clamp_size(entry["Size"]),
-                name + MANIFEST_SUFFIX in objects,
-                get_restore_test_name(name) + MANIFEST_SUFFIX in objects,
-            )
+            describe_object(name, entry["Size"], entry["LastModified"], *has_neighbors(name, objects))
             for name, entry in objects.items()
             if is_valid_name(name)
         )
@@ -141,9 +129,8 @@ class S3Store:
             if error.status not in (403, 404):
                 raise
             self._without_manifest.add(name)
-        timestamp = taken_at(name, head.get("LastModified", self._now()).timestamp())
-        size = _clamp_size(head.get("ContentLength", 0))
-        return StoredSnapshot(name, timestamp, size, name not in self._without_manifest)
+        size, modified = head.get("ContentLength", 0), head.get("LastModified", self._now())
+        return describe_object(name, size, modified, name not in self._without_manifest)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
