@@ -86,7 +86,10 @@ def save(stores: Sequence[Mapping[str, Any]], directory: Path, *, check_mode: bo
         try:
             _merge(archives, file)
         except (tarfile.TarError, OSError, EOFError, zlib.error) as error:
-            raise ConfigurationError(f"Cannot merge the archives in {directory}: {error}.") from error
+            raise ConfigurationError(
+                f"Cannot merge the archives in {directory}: {error}. Nothing was stored. Check the free space there, "
+                "and run this again."
+            ) from error
         size, digest = file.tell(), hashlib.sha256()
         file.seek(0)
         for chunk in iter(lambda: file.read(_CHUNK), b""):

@@ -122,6 +122,8 @@ class ObjectStore(ABC):
             )
             cause = f"HTTP {status}: " if status else ""
             advice = " Check the credentials and their permissions." if status in (401, 403) else ""
+            if not status and "ConnectionPool(" in text:
+                advice = " The connection failed. Check the network, and the options endpoint_url, ca_cert and proxies."
             kind = RefusedError if status in (401, 403) else StoreError
             failure = kind(
                 f"Cannot {action} in {self.label}: {cause}{' '.join(text.split())[:300].rstrip('.')}.{advice}"
