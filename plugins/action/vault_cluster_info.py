@@ -4,8 +4,8 @@
 """Run a module in the forked process of its task, if the module would run with the same Python on this host.
 
 Starting a new Python process, unpacking the module and importing its dependencies takes half a second of CPU time per
-task. meta/runtime.yml lists the modules that use this plugin. If a task runs on another host or with another Python
-interpreter, Ansible runs the module as usual.
+task. meta/runtime.yml lists the modules that use this plugin. If a task runs on another host, with another Python
+interpreter or with ansible-core 2.21 or newer, Ansible runs the module as usual.
 
 The plugin is named after the first of these modules because ansible-test requires a module of the same name.
 """
@@ -20,11 +20,12 @@ from importlib import import_module
 from typing import Any
 
 from ansible.plugins.action import normal
+from ansible.release import __version__ as ansible_version
 
-try:
-    # This test helper is public since ansible-core 2.19. If it is missing, Ansible runs the modules as usual.
+# This plugin uses private methods, which changed in 2.21. Speed must not put a recovery at risk with a later release.
+if ansible_version.startswith(("2.19.", "2.20.")):
     from ansible.module_utils.testing import patch_module_args
-except ImportError:
+else:
     patch_module_args = None
 
 
