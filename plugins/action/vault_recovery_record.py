@@ -34,7 +34,8 @@ SPEC: dict[str, dict[str, Any]] = {
     "lock_id": {"type": "str"},
     "holder": {"type": "dict"},
     "locks": {"type": "list", "elements": "dict", "default": []},
-    "store": {"type": "dict", "default": {}, "no_log": True},
+    # With no_log, ansible-core 2.22 would mask the bucket and the prefix, such as "prod", in all later messages.
+    "store": {"type": "dict", "default": {}},
     "force_unlock": {"type": "str", "default": ""},
     "step": {"type": "str"},
     "detail": {"type": "dict", "default": {}},

@@ -14,7 +14,7 @@ from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_requ
 
 from .errors import CustodesError
 from .options import empty_items, empty_options, find_yaml_mistakes
-from .redaction import Redactor, describe_options
+from .redaction import Redactor, describe_options, list_values, mask_values
 from .text import escape_message, escape_result
 from .vault.products import variable_names
 
@@ -111,9 +111,19 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         argument_spec: the module's own options.
         login: whether the module has the options of AUTH_SPEC.
         vault: whether the module connects to Vault.
+        private: options that are hidden like no_log options, but only in this task. Use this for options that also
+            contain ordinary words: since ansible-core 2.22, no_log masks each value in the output of all later tasks.
     """
 
-    def __init__(self, argument_spec: Mapping[str, Any], login: bool = True, vault: bool = True, **kwargs: Any) -> None:
+    def __init__(
+        self,
+        argument_spec: Mapping[str, Any],
+        login: bool = True,
+        vault: bool = True,
+        private: Sequence[str] = (),
+        **kwargs: Any,
+    ) -> None:
+        self._private = {name: {"no_log": True} for name in private}
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
         super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
         # Escaping changes a secret that has control characters. Ansible must mask the escaped form too.
@@ -127,6 +137,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         # AnsibleModule adds defaults and environment fallbacks later, so this is the only chance to see the options
         # exactly as the task set them.
         super()._load_params()
+        self.no_log_values.update(list_values([self.params.get(name) for name in self._private]))
         self._empty = empty_options(self.argument_spec, self.params)
         for mistake in find_yaml_mistakes(self.argument_spec, self.params):
             self.fail_json(msg=f"Cannot run the task: {mistake}. Nothing was changed.", error_type="OptionError")
@@ -138,7 +149,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     def _log_invocation(self) -> None:
         # AnsibleModule sends self.params to syslog or to the journal, so hide the secrets in them during this call.
         params: dict[str, Any] = self.params
-        self.params: dict[str, Any] = describe_options(self.argument_spec, params)
+        self.params: dict[str, Any] = describe_options(self.argument_spec | self._private, params)
         try:
             super()._log_invocation()
         finally:
@@ -147,15 +158,17 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     def _return_formatted(self, kwargs: dict[str, Any]) -> None:
         # Every result passes through this method, including the failures of argument validation.
         params = getattr(self, "params", {})
-        invocation = {"module_args": describe_options(self.argument_spec, params)}
+        invocation = {"module_args": describe_options(self.argument_spec | self._private, params)}
         result = {**Redactor(params).result(kwargs), "invocation": invocation}
         # Do not escape the secrets that vault_secret_info returns to a task with no_log: they must stay unchanged.
         keep = "values" if self.hides_output and params.get("values") else None
-        super()._return_formatted(escape_result(result, keep))
+        # Since 2.22, ansible-core masks no_log values only on the screen. Roles also write results to records.
+        super()._return_formatted(mask_values(escape_result(result, keep), self.no_log_values))
 
     def warn(self, warning: str, **kwargs: Any) -> None:
         """Report a warning, without control characters and without the secrets that are inside the options."""
-        super().warn(escape_message(Redactor(getattr(self, "params", {})).text(warning)), **kwargs)
+        message = escape_message(Redactor(getattr(self, "params", {})).text(warning))
+        super().warn(mask_values(message, self.no_log_values), **kwargs)
 
     def need_hvac(self) -> None:
         """Fail if hvac is missing. A module calls this method if only some of its options need Vault."""

@@ -13,7 +13,7 @@ from __future__ import annotations
 import base64
 import re
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import Any
 from urllib.parse import unquote
@@ -242,6 +242,20 @@ def _hide_user_info(url: Url) -> str:
 
 def _may_hold_secret(url: Url) -> bool:
     return bool(url.user_info or url.query.startswith("?") or re.search(patterns.PATH_TOKEN, url.path))
+
+
+def list_values(value: Any) -> list[str]:
+    """Return each string and integer in a JSON value as text, if it is long enough to be a secret."""
+    return [text for _path, text in _walk(value, ("",)) if len(text) >= MIN_SECRET_LENGTH]
+
+
+def mask_values(value: Any, secrets: Collection[str]) -> Any:
+    """Return a copy of a JSON value with asterisks in place of the secrets. Keys stay unchanged."""
+    if isinstance(value, Mapping):
+        return {name: mask_values(item, secrets) for name, item in value.items()}
+    if isinstance(value, list):
+        return [mask_values(item, secrets) for item in value]
+    return _replace(value, dict.fromkeys(filter(None, secrets), "********")) if isinstance(value, str) else value
 
 
 def _replace(text: str, replacements: Mapping[str, str]) -> str:

@@ -188,8 +188,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "command": {"type": "str", "required": True},
-            # This option may contain secrets, and Ansible logs options on the host. See also no_log_values below.
-            "config": {"type": "dict", "default": {}, "no_log": True},
+            "config": {"type": "dict", "default": {}},
             "credentials": {"type": "dict", "default": {}, "no_log": True},
             "units": {"type": "dict", "required": True},
             "path": {"type": "path", "default": "/usr/local/bin/custodes"},
@@ -199,6 +198,7 @@ def main() -> None:
             "purge": {"type": "bool", "default": False},
         },
         vault=False,
+        private=["config"],
     )
     options = module.params
     # Mask only the secrets. Otherwise Ansible would mask every configuration value in the findings.

@@ -61,8 +61,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.notify import
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
-        {"heartbeat": {"type": "dict", "required": True, "no_log": True}, "success": {"type": "bool", "default": True}},
+        {"heartbeat": {"type": "dict", "required": True}, "success": {"type": "bool", "default": True}},
         vault=False,
+        private=["heartbeat"],
     )
 
     def action() -> dict[str, object]:

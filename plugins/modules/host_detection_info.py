@@ -139,11 +139,12 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            # This option may contain secrets, and Ansible logs options on the host. See also no_log_values below.
-            "config": {"type": "dict", "no_log": True},
+            "config": {"type": "dict"},
             "path": {"type": "path", "default": "/etc/custodes/detect.json"},
         },
         vault=False,
+        # This option may contain secrets, and Ansible logs options on the host. See also no_log_values below.
+        private=["config"],
     )
     # Mask only the secrets. Otherwise Ansible would mask every configuration value in the findings.
     module.no_log_values = set(inline_secrets(module.params["config"] or {}))

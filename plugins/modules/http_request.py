@@ -106,14 +106,15 @@ def main() -> None:
         {
             "url": {"type": "str", "required": True},
             "method": {"type": "str", "default": "GET"},
-            "headers": {"type": "dict", "default": {}, "no_log": True},
-            "body": {"type": "raw", "no_log": True},
+            "headers": {"type": "dict", "default": {}},
+            "body": {"type": "raw"},
             "ca_cert": {"type": "path"},
             "use_proxy": {"type": "bool", "default": True},
             "status_codes": {"type": "list", "elements": "int", "default": [200, 201, 202, 204]},
             "timeout": {"type": "float", "default": 10.0},
         },
         vault=False,
+        private=["headers", "body"],
     )
 
     def action() -> dict[str, object]:

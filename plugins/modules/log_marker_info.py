@@ -145,14 +145,15 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            # Ansible logs the module's options on the host, which would create a line with the marker.
-            "marker": {"type": "str", "required": True, "no_log": True},
+            "marker": {"type": "str", "required": True},
             "backends": {"type": "list", "elements": "dict", "required": True, "options": BACKEND_SPEC},
             "wait": {"type": "float", "default": 30.0},
             "since": {"type": "float"},
             "required": {"type": "bool", "default": True},
         },
         vault=False,
+        # Ansible logs the module's options on the host, which would create a line with the marker.
+        private=["marker"],
     )
     module.run(lambda: _search(module))
 
@@ -181,7 +182,8 @@ def _search(module: SecurityDrModule) -> dict[str, Any]:
             results[name]["problem"] or f"{name} responded but did not return the line." for name in missing
         )
         module.fail_json(
-            msg=f"{', '.join(missing)} did not return the line {marker} within {options['wait']:g} seconds. {reasons}",
+            msg=f"{', '.join(missing)} did not return the line {marker} within {options['wait']:g} seconds. {reasons} "
+            "Read the shipper's log on the host (journalctl -u fluent-bit), and see docs/guides/log-markers.md.",
             error_type="LogsError",
             backends=results,
             summary=summary,

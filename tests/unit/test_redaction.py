@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible.module_utils.common.parameters import PASS_VARS
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils import redaction
@@ -85,6 +86,8 @@ def test_accepts_references_to_secrets(value: dict[str, Any]) -> None:
 
 def test_ordinary_values_stay_in_results_and_messages(capsys: pytest.CaptureFixture[str]) -> None:
     options = {"url": "https://host/prometheus", "settings": {"region": "eu-west", "port": 1, "token": SECRET}}
+    # Since ansible-core 2.21, a result has the invocation only on request.
+    options |= {"_ansible_inject_invocation": True} if "inject_invocation" in PASS_VARS else {}
     with patch_module_args(options), pytest.raises(SystemExit):
         SecurityDrModule({"url": {}, "settings": {"type": "dict"}}, vault=False).fail_json(
             msg=f"https://host/prometheus in eu-west refused {SECRET}", url=options["url"], count=1
@@ -93,6 +96,17 @@ def test_ordinary_values_stay_in_results_and_messages(capsys: pytest.CaptureFixt
     assert result["msg"] == "https://host/prometheus in eu-west refused (hidden)"
     assert (result["url"], result["count"]) == (options["url"], 1)
     assert result["invocation"]["module_args"] == {"url": "https://host/(hidden)", "settings": "(hidden)"}
+
+
+def test_secrets_are_masked_before_ansible_gets_the_result(monkeypatch: pytest.MonkeyPatch) -> None:
+    results: list[dict[str, Any]] = []
+    monkeypatch.setattr(SecurityDrModule.__base__, "_return_formatted", lambda _self, result: results.append(result))
+    with patch_module_args({"pin": "sesame", "body": {"text": "passed"}}):
+        module = SecurityDrModule({"pin": {"no_log": True}, "body": {"type": "raw"}}, vault=False, private=["body"])
+    with pytest.raises(SystemExit):
+        module.exit_json(nodes=[{"echo": ("a sesame", "it passed")}])
+    assert results[0]["nodes"] == [{"echo": ["a ********", "it ********"]}]
+    assert module.validation_result._no_log_values == {"sesame"}
 
 
 def test_results_that_roles_pass_on_stay_unchanged() -> None:

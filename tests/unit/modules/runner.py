@@ -49,8 +49,10 @@ class Runner:
             with pytest.raises(SystemExit):
                 self.module.main()
         stdout = self._capsys.readouterr().out
-        self.output += stdout
         result: Result = json.loads(stdout)
+        # ansible-core 2.22 sends the no_log values to the controller, which masks them and removes this key.
+        result.pop("_ansible_new_secrets", None)
+        self.output += json.dumps(result) + "\n"
         return result
 
     def fails(self, *, check: bool = False, no_log: bool = False, **options: Any) -> Result:
