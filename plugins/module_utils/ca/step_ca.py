@@ -19,6 +19,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Optional
 
+from ..host.ca_file import find_system_trust_store
 from ..host.deadline import finish_in_time
 from ..host.untrusted import DataError, estimate_memory, limit_response, load_json, restrict_session
 from ..tls_errors import explain_certificate_error
@@ -69,7 +70,7 @@ class StepCa:
             raise CaError(
                 f"Cannot import the Python library requests, which step-ca needs: {REQUESTS_IMPORT_ERROR}. Install it."
             )
-        self._verify = ca_cert or True
+        self._verify = ca_cert or find_system_trust_store()
         self._timeout = timeout
         self._session = session or requests.Session()
         # Ignore the environment, because a CA bundle or proxy there would override the operator's settings.

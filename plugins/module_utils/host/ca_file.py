@@ -5,10 +5,19 @@
 
 from __future__ import annotations
 
+import os
 import ssl
 
 from .files import read_regular
 from .untrusted import MAX_BYTES
+
+
+def find_system_trust_store() -> str | bool:
+    """Return the path of OpenSSL's CA bundle. If there is none, return True, which selects the library's bundle."""
+    # requests and botocore would use their own bundles, which lack the roots of a company.
+    paths = ssl.get_default_verify_paths()
+    bundles = (paths.openssl_cafile, os.path.join(paths.openssl_capath, "ca-certificates.crt"))
+    return next((path for path in bundles if os.path.isfile(path)), True)
 
 
 def create_tls_context(ca_file: str | None) -> ssl.SSLContext:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
+from ..host.ca_file import find_system_trust_store
 from .errors import VaultConfigError
 
 
@@ -69,7 +70,8 @@ class Connection:
         if self.ca_cert and not os.path.exists(self.ca_cert):
             raise VaultConfigError(
                 f"The CA bundle {self.ca_cert} does not exist on this host. Set ca_cert (or VAULT_CACERT) to the PEM "
-                "file of the CA that issued Vault's certificate."
+                "file of the CA that issued Vault's certificate. If you use a recovery kit, run the command in its "
+                "directory."
             )
         for path in self.client_cert or ():
             if "PRIVATE KEY-----" in str(path):
@@ -97,4 +99,4 @@ class Connection:
         """Value for the option ``verify`` of `requests`."""
         if not self.validate_certs:
             return False
-        return self.ca_cert or os.environ.get("REQUESTS_CA_BUNDLE") or True
+        return self.ca_cert or os.environ.get("REQUESTS_CA_BUNDLE") or find_system_trust_store()

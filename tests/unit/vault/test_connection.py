@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import io
+import ssl
 from pathlib import Path
 from typing import Any
 
@@ -98,7 +99,9 @@ class TestTrust:
     def test_ca_of_the_environment_takes_precedence_over_the_system(
         self, vault: FakeVault, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        assert get_request_options(vault)["verify"] is True
+        system = ssl.get_default_verify_paths()._replace(openssl_cafile=__file__)
+        monkeypatch.setattr(ssl, "get_default_verify_paths", lambda: system)
+        assert get_request_options(vault)["verify"] == __file__
         monkeypatch.setenv("REQUESTS_CA_BUNDLE", "/etc/other.pem")
         assert get_request_options(vault)["verify"] == "/etc/other.pem"
 

@@ -15,6 +15,7 @@ from functools import cached_property
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ...host.ca_file import find_system_trust_store
 from ..errors import StoreError
 from .objects import Item, ObjectStore, Protection, configure_session, make_import_error
 
@@ -75,7 +76,7 @@ class AzureStore(ObjectStore):
             credential = DefaultAzureCredential()
         transport = RequestsTransport(
             session=configure_session(requests.Session(), options),
-            connection_verify=options.get("ca_cert") or True,
+            connection_verify=options.get("ca_cert") or find_system_trust_store(),
             connection_timeout=self.timeout,
             read_timeout=self.timeout,
         )

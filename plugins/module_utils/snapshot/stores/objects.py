@@ -15,6 +15,7 @@ from itertools import islice
 from typing import Any, NamedTuple, Optional
 
 from ...errors import CustodesError
+from ...host.ca_file import find_system_trust_store
 from ...host.deadline import finish_in_time
 from ...redaction import Redactor
 from ..errors import InvalidResponseError, RefusedError, StoreError
@@ -273,7 +274,8 @@ class ObjectStore(ABC):
 def configure_session(session: Any, options: Mapping[str, Any]) -> Any:
     """Return a `requests` session with the store's TLS and proxy options. The environment does not override them."""
     session.trust_env, session.max_redirects = False, 0
-    session.verify, session.proxies = options.get("ca_cert") or True, dict(options.get("proxies") or {})
+    session.verify = options.get("ca_cert") or find_system_trust_store()
+    session.proxies = dict(options.get("proxies") or {})
     return session
 
 

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import os
-import ssl
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, closing, suppress
@@ -15,6 +14,7 @@ from functools import partial
 from typing import Any
 
 from ...command_output import hide_in_output
+from ...host.ca_file import find_system_trust_store
 from ...host.deadline import SlowResponseError
 from ...redaction import Redactor
 from ...text import escape_line
@@ -137,7 +137,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
             "s3",
             region_name=options.get("region"),
             endpoint_url=options.get("endpoint_url"),
-            verify=ca_cert or _find_system_trust_store(),
+            verify=ca_cert or find_system_trust_store(),
             aws_access_key_id=options.get("access_key"),
             aws_secret_access_key=options.get("secret_key"),
             aws_session_token=options.get("session_token"),
@@ -171,13 +171,6 @@ def _get_session_variables(options: Mapping[str, Any]) -> dict[str, tuple[None, 
         # The options are complete, so an unknown AWS_PROFILE or a damaged file must not stop a backup.
         fixed.update(profile=None, config_file=os.devnull, credentials_file=os.devnull)
     return {name: (None, None, value, None) for name, value in fixed.items()}
-
-
-def _find_system_trust_store() -> str | bool:
-    """Return the path of OpenSSL's CA bundle. If there is none, return True, which selects botocore's own bundle."""
-    paths = ssl.get_default_verify_paths()
-    bundles = (paths.openssl_cafile, os.path.join(paths.openssl_capath, "ca-certificates.crt"))
-    return next((path for path in bundles if os.path.isfile(path)), True)
 
 
 def _get_rate_limit_delay(retries: int, response: Any, attempts: int, **_event: Any) -> float | None:
