@@ -42,18 +42,26 @@
       when: __dr_drill_verified.records == 0
 
     - name: Verify the signatures of the records
-      custodes.security_dr.drill_signature: "{{ {'path': __dr_drill_directory, 'state': 'verified'} | combine(dr_drill_verify_signature) }}"
+      custodes.security_dr.drill_signature:
+        path: "{{ __dr_drill_directory }}"
+        state: verified
+        allowed_signers: "{{ dr_drill_verify_signature.allowed_signers | custodes.security_dr.controller_path | default(omit) }}"
+      module_defaults:
+        custodes.security_dr.drill_signature: "{{ dr_drill_verify_signature | default({}) }}"
       register: __dr_drill_signatures
       when: dr_drill_verify_signature | default({}) | length > 0
 
     - name: Show the result and the checks that were not possible
       ansible.builtin.debug:
-        msg: "{{ [__dr_drill_result] + ['Not checked:'] | product(__dr_drill_not_checked) | map('join', ' ') | list }}"
+        msg: "{{ [__dr_drill_result] + __dr_drill_checked | select | list + ['Not checked:'] | product(__dr_drill_not_checked) | map('join', ' ') | list }}"
       vars:
         __dr_drill_result: >-
           {{ __dr_drill_verified.records }} records verified,
           {{ 'none modified' if __dr_drill_all_signed or __dr_drill_verified.not_checked | length == 0 else 'but only against each other' }}.
           The newest hash is {{ __dr_drill_verified.newest_sha256 | default('none', true) }}
+        __dr_drill_checked:
+          - "{{ 'Checked: Each record has a valid signature of ' ~ dr_drill_verify_signature.key if __dr_drill_all_signed else '' }}"
+          - "{{ 'Checked: A record has the known hash ' ~ dr_drill_known_sha256 if dr_drill_known_sha256 | default('') else '' }}"
         __dr_drill_all_signed: "{{ __dr_drill_signatures.unsigned is defined and __dr_drill_signatures.unsigned | length == 0 }}"
         __dr_drill_signature_gap: >-
           {{ 'No signature was verified, because dr_drill_verify_signature is not set.' if __dr_drill_signatures.unsigned is not defined

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timezone
+from datetime import date, datetime, timezone
 from pathlib import Path
 from typing import Any
 
@@ -44,7 +44,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             },
             required_one_of=[("html", "markdown")],
         )[1]
-        today = options["today"] or f"{datetime.now(timezone.utc):%Y-%m-%d}"
+        try:
+            today = str(date.fromisoformat(options["today"]) if options["today"] else datetime.now(timezone.utc).date())
+        except ValueError:
+            return {"failed": True, "msg": "Cannot write the report: set today to a date such as 2026-12-31."}
         try:
             records = chain.read_records(Path(options["directory"]).absolute())
             problems = chain.find_problems(records)

@@ -112,6 +112,8 @@ def _check_hash(name: str, record: Record) -> list[str]:
 
 def _check_record(name: str, record: Record, predecessor: Optional[tuple[str, Record]]) -> list[str]:
     messages = _check_hash(name, record)
+    if "id" in record and name != f"drill-{record['id']}.json":
+        messages.append(f"{name} was renamed: its name does not match its ID.")
     previous = record.get("previous")
     expected = None if predecessor is None else {"file": predecessor[0], "sha256": predecessor[1].get("sha256")}
     if previous == expected:
@@ -146,7 +148,7 @@ def read_records(directory: Path) -> list[tuple[str, dict[str, Any]]]:
     try:
         for name in sorted(path.name for path in directory.glob("drill-*.json")):
             try:
-                records.append((name, read_json(directory / name)))
+                records.append((name, read_json(directory / name, unique=True)))
             except FileError as error:
                 problems.append(str(error))
     except OSError as error:

@@ -97,6 +97,7 @@ def systemd_fault(name: str, unit: str) -> Fault:
 def run_command(argv: Sequence[str]) -> tuple[int, str]:
     """Run a command, with a timeout of two minutes."""
     try:
+        # pylint: disable-next=ansible-bad-function
         process = subprocess.run(
             list(argv), stdin=subprocess.DEVNULL, capture_output=True, timeout=TIMEOUT, check=False
         )

@@ -65,6 +65,8 @@ def render_html(records: Records, problems: Sequence[str], today: str) -> str:
     return PAGE.render(
         f"Disaster recovery drills, {today}",
         count=len(records),
+        coverage=list_quarters(drills, today),
+        findings=list_findings(records),
         drill=drill,
         drills=drills,
         newest=records[-1][1] if records else None,
@@ -108,18 +110,74 @@ def render_markdown(records: Records, problems: Sequence[str], today: str) -> st
     lines += [f"**The records were tampered with.** {escape_markdown(problem)}" for problem in problems]
     if drills:
         lines += _render_newest_drill(drills[-1], today)
+        lines += _render_table(f"Coverage by quarter, as of {today}", list_quarters(drills, today))
+        lines += _render_table("All findings", list_findings(records))
     lines += [
         "## All drills and rehearsals",
         "",
-        "| start | mode | run status | verdict | parts that did not pass |",
-        "| --- | --- | --- | --- | --- |",
+        "| start | mode | run status | verdict | parts that did not pass | scope |",
+        "| --- | --- | --- | --- | --- | --- |",
     ]
     for _name, entry in reversed(records):
-        cells = (entry["mode"], entry["outcome"], entry["verdict"], _format_unpassed_parts(entry))
+        cells = (entry["mode"], entry["outcome"], entry["verdict"], _format_unpassed_parts(entry), _format_scope(entry))
         lines.append(markdown_row(_format_start_time(entry), *cells))
     if records:
         lines += ["", f"Newest hash: {escape_markdown(records[-1][1].get('sha256'))}", "", NOT_CHECKED]
     return "\n".join(lines) + "\n"
+
+
+def list_quarters(drills: Sequence[Record], today: str) -> list[list[str]]:
+    """Return a header row, and the results of each part for each calendar quarter (UTC), newest first.
+
+    The rows reach from the first drill to `today`, so a quarter without a drill is visible.
+    """
+    results: dict[tuple[str, int, str], list[str]] = {}
+    for drill in drills:
+        for part in drill["parts"]:
+            key = (drill.get("environment", ""), _get_quarter(drill["started_at"]), part["name"])
+            results.setdefault(key, []).append(_format_result(part, drill))
+    quarters = [_get_quarter(date) for date in (today, *(drill["started_at"] for drill in drills))]
+    rows = [["Quarter", *PART_LABELS.values()]]
+    # A drill in staging proves nothing about production.
+    for environment in sorted({drill.get("environment", "") for drill in drills}):
+        for quarter in range(max(quarters), min(quarters) - 1, -1):
+            missing = ["not yet run" if quarter == quarters[0] else "NOT RUN"]
+            cells = [", then ".join(results.get((environment, quarter, name), missing)) for name in PART_LABELS]
+            rows.append([f"{quarter // 4} Q{quarter % 4 + 1} {environment}".strip(), *cells])
+    return rows
+
+
+def _format_result(part: Record, drill: Record) -> str:
+    unit, maximum = part["objective"]["unit"], part["objective"]["maximum"]
+    verdict = "passed" if part["verdict"] == "passed" else part["verdict"].upper()
+    note = ", drill aborted" if drill["outcome"] == "aborted" else ""
+    return f"{verdict} ({_format_value(part['measured'], unit)} of {_format_value(maximum, unit)}{note})"
+
+
+def _get_quarter(date: str) -> int:
+    return int(date[:4]) * 4 + (int(date[5:7]) - 1) // 3
+
+
+def list_findings(records: Records) -> list[list[str]]:
+    """Return a header row, and the latest state of each finding of all drills and rehearsals."""
+    latest = {finding["id"]: finding for _name, record in records for finding in record["findings"]}
+    rows = [["Finding", "Description", "Owner", "Due", "Status"]]
+    for finding in latest.values():
+        closed = finding.get("closed")
+        status = f"closed {closed['at'][:10]} by {closed['by']}: {closed['text']}" if closed else finding["status"]
+        description = f"{_get_part_label(finding['part'])}: {finding['text']}"
+        rows.append([finding["id"], description, finding["owner"], finding["due"], status])
+    return rows
+
+
+def _render_table(title: str, rows: list[list[str]]) -> list[str]:
+    header, *body = (markdown_row(*row) for row in rows)
+    return [f"## {title}", "", *([header, "| --- " * len(rows[0]) + "|", *body] if body else ["None."]), ""]
+
+
+def _format_scope(record: Record) -> str:
+    environment = f" in {record['environment']}" if record.get("environment") else ""
+    return f"{len(record['scope'])} of {len(PART_LABELS)} parts{environment}"
 
 
 def _render_newest_drill(drill: Record, today: str) -> list[str]:
@@ -200,6 +258,7 @@ PAGE = Page(
     evidence=_list_evidence,
     not_passed=_format_unpassed_parts,
     part=_get_part_label,
+    scope=_format_scope,
     value=_format_value,
     start_time=_format_start_time,
 )

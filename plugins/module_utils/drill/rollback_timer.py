@@ -63,6 +63,7 @@ class RollbackTimer:
                 raise DrillError(f"cannot start the rollback timer. {describe_failure(argv[:4], status, output)}")
             return {}
         try:
+            # pylint: disable-next=ansible-bad-function
             process = subprocess.Popen(
                 ["/bin/sh", "-c", f'sleep "$1"; shift; {_ROLLBACK_SCRIPT}', "sh", f"{seconds:g}", *arguments],
                 stdin=subprocess.DEVNULL,

@@ -35,6 +35,7 @@ Run = Callable[[Sequence[str], bytes], tuple[int, str, str]]
 def run_command(argv: Sequence[str], stdin: bytes) -> tuple[int, str, str]:
     """Run a command without a terminal, so that it does not prompt for a passphrase."""
     try:
+        # pylint: disable-next=ansible-bad-function
         process = subprocess.run(
             list(argv), input=stdin, capture_output=True, check=False, start_new_session=True, timeout=60
         )

@@ -289,8 +289,8 @@ def read_at_most(file: IO[bytes], max_bytes: int) -> bytes:
     return data
 
 
-def read_json(path: Name, max_bytes: int = MAX_BYTES) -> dict[str, Any]:
-    """Read a JSON object from a file of at most `max_bytes` bytes.
+def read_json(path: Name, max_bytes: int = MAX_BYTES, unique: bool = False) -> dict[str, Any]:
+    """Read a JSON object from a file of at most `max_bytes` bytes. With `unique`, refuse duplicate keys.
 
     Raises:
         FileNotFoundError: the file does not exist.
@@ -302,13 +302,13 @@ def read_json(path: Name, max_bytes: int = MAX_BYTES) -> dict[str, Any]:
         raise
     except OSError as error:
         raise FileError(f"Cannot read {path}: {explain(error)}.") from error
-    return parse_json(data, path)
+    return parse_json(data, path, unique)
 
 
-def parse_json(data: bytes, source: Name) -> dict[str, Any]:
+def parse_json(data: bytes, source: Name, unique: bool = False) -> dict[str, Any]:
     """Parse a JSON object. Raises FileError with a message that names `source`."""
     try:
-        value = load_json(data, surrogates=True)
+        value = load_json(data, surrogates=True, unique=unique)
     except ValueError as error:
         raise damaged_file_error(source, str(error)) from error
     if not isinstance(value, dict):

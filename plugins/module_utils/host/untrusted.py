@@ -43,7 +43,13 @@ class DataError(ValueError):
 
 
 def load_json(
-    data: bytes | str, schema: Any = object, *, max_bytes: int = MAX_BYTES, surrogates: bool = False, nan: bool = False
+    data: bytes | str,
+    schema: Any = object,
+    *,
+    max_bytes: int = MAX_BYTES,
+    surrogates: bool = False,
+    nan: bool = False,
+    unique: bool = False,
 ) -> Any:
     """Parse a JSON document.
 
@@ -53,6 +59,7 @@ def load_json(
         max_bytes: size limit in bytes, or in characters if `data` is text.
         surrogates: accept lone surrogates, which Python uses for file names that are not valid UTF-8.
         nan: accept NaN and Infinity. Use this only if you check the range of every number that you use.
+        unique: refuse duplicate keys. A person would read the first value, but the parser keeps the last.
 
     Raises:
         DataError: the document is invalid, exceeds a limit, contains NaN or Infinity, or has a wrong type.
@@ -62,7 +69,13 @@ def load_json(
     try:
         text = data if isinstance(data, str) else data.decode()
         parse_float = float if nan else _parse_float
-        value = json.loads(text, parse_int=_parse_int, parse_float=parse_float, parse_constant=parse_float)
+        value = json.loads(
+            text,
+            parse_int=_parse_int,
+            parse_float=parse_float,
+            parse_constant=parse_float,
+            object_pairs_hook=_refuse_duplicates if unique else None,
+        )
         _check_depth(value)
         if not surrogates and ("\\ud" in text or "\\uD" in text):
             json.dumps(value, ensure_ascii=False).encode()
@@ -71,6 +84,12 @@ def load_json(
     except (UnicodeError, json.JSONDecodeError) as error:
         raise DataError(str(error)) from error
     check_types(value, schema)
+    return value
+
+
+def _refuse_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    if len(value := dict(pairs)) != len(pairs):
+        raise DataError("it has a duplicate key")
     return value
 
 

@@ -122,3 +122,9 @@ def test_lists_the_tampering_that_the_hashes_cannot_show() -> None:
     assert "No known hash" in chain.list_unchecked(RECORDS, None)[0]
     assert f"belongs to {RECORDS[0][0]}" in chain.list_unchecked(RECORDS, RECORDS[0][1]["sha256"])[0]
     assert chain.list_unchecked(RECORDS, RECORDS[-1][1]["sha256"]) == []
+
+
+def test_newest_record_cannot_be_renamed() -> None:
+    ((name, record),) = make_records({"id": "000"})
+    assert chain.find_problems([(name, record)]) == []
+    assert "was renamed" in chain.find_problems([("drill-999.json", record)])[0]

@@ -16,6 +16,8 @@ import jsonschema
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
+    list_findings,
+    list_quarters,
     render_html,
     render_markdown,
     timeline,
@@ -186,3 +188,33 @@ def test_report_does_not_call_a_record_signed(forged: Any) -> None:
     for text in (page, render_markdown(records, [], TODAY)):
         assert "does not verify signatures" in text
         assert not re.search(r"\bsigned\b", text)
+
+
+def test_report_shows_missing_quarters_partial_drills_and_repeated_parts() -> None:
+    first, _missing, third, fourth = (record for _name, record in RECORDS)
+    partial = {**third, "scope": ["alerting"], "parts": [{**third["parts"][3], "verdict": "passed", "measured": 11}]}
+    failed = {**fourth, "parts": [{**fourth["parts"][0], "verdict": "failed"}]}
+    drills = [first, partial, failed, fourth]
+    rows = {quarter: cells for quarter, *cells in list_quarters(drills, "2027-01-01")}
+    assert list(rows) == ["Quarter", "2027 Q1", "2026 Q4", "2026 Q3", "2026 Q2", "2026 Q1"]
+    assert (set(rows["2027 Q1"]), set(rows["2026 Q2"])) == ({"not yet run"}, {"NOT RUN"})
+    assert [cell.split()[0] for cell in rows["2026 Q3"]] == ["NOT", "NOT", "NOT", "passed", "NOT", "NOT"]
+    assert re.fullmatch(r"FAILED .*, then passed .*", rows["2026 Q4"][0])
+    for render in (render_html, render_markdown):
+        text = render([("name", record) for record in [*drills, {**_missing, "mode": "rehearsal"}]], [], TODAY)
+        assert (text.count("NOT RUN"), text.count("1 of 6 parts")) == (11, 1)
+
+
+def test_closed_finding_stays_in_the_report() -> None:
+    (finding,) = RECORDS[-1][1]["findings"]
+    closed = {**finding, "status": "closed", "closed": {"by": "bob", "text": "PR 7", "at": "2026-12-03T10:00:00Z"}}
+    _header, row = list_findings([("name", {"findings": findings}) for findings in ([finding], [closed], [])])
+    assert (row[0], row[-1]) == (finding["id"], "closed 2026-12-03 by bob: PR 7")
+
+
+def test_drill_in_another_environment_does_not_complete_a_quarter() -> None:
+    drill = RECORDS[-1][1]
+    drills = [{**drill, "environment": "prod", "parts": []}, {**drill, "environment": "test", "outcome": "aborted"}]
+    _header, production, other = list_quarters(drills, TODAY)
+    assert production == ["2026 Q4 prod", *["not yet run"] * 6]
+    assert other[1].endswith("drill aborted)")

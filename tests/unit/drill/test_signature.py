@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner, TransitSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import write_json
+from lab.drill_records import sample_records
+from tools.checkout import ROOT
 
 needs_ssh = pytest.mark.skipif(
     shutil.which("ssh-keygen") is None, reason="ssh-keygen (openssh-client) is not installed"
@@ -53,6 +56,20 @@ class TestSsh:
         assert signature.sign(record, SshSigner(str(tmp_path / "drill"))) is False
         verifier = SshSigner("drill@example.com", str(signers))
         assert signature.verify_records([(record.name, signed)], verifier) == ([], [])
+
+    def test_script_in_the_guide_agrees_with_the_collection(self, signers: Path, tmp_path: Path) -> None:
+        for name, content in sample_records(3):
+            write_json(file := tmp_path / name, content)
+            signature.sign(file, SshSigner(str(tmp_path / "drill")))
+        script = (ROOT / "docs/guides/dr-drill-records.md").read_text().split("```python")[1].split("```")[0]
+        command = [sys.executable, "-c", script, tmp_path, signers, "drill@example.com", content["sha256"]]
+        assert subprocess.call(command) == 0
+        original = file.read_text()
+        for old, new in (('"passed"', '"failed"'), ("SSH SIGNATURE", "X"), ("{", '{"verdict": "failed",')):
+            file.write_text(original.replace(old, new, 1))
+            assert subprocess.call(command) == 1
+        with pytest.raises(DrillError, match="duplicate key"):
+            chain.read_records(tmp_path)
 
     def test_signature_of_another_key(self, record: Path, signers: Path, tmp_path: Path) -> None:
         signature.sign(record, SshSigner(str(generate_key(tmp_path, "other"))))
