@@ -3,6 +3,8 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_vault
 #
+# vault_server_group  Another inventory group, such as vault_dr. Set it with -e.
+#
 # The playbook starts new nodes. Afterward, initialize them, or restore a snapshot with recover-vault.yml.
 # The playbook restarts running nodes one at a time, the leader last, and only while all other nodes serve requests.
 # If a node does not come back after its restart, the playbook fails and does not restart any more nodes.
@@ -21,10 +23,10 @@
       tags: always
       vars:
         __check_limit_allow_tags: true
-        __check_limit_any_host_in: [vault]
+        __check_limit_any_host_in: ["{{ vault_server_group | default('vault') }}"]
 
 - name: Deploy Vault
-  hosts: vault
+  hosts: "{{ vault_server_group | default(hostvars['localhost'].vault_server_group) | default('vault') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

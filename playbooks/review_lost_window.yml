@@ -89,7 +89,11 @@
 
     - name: Fail if no source has an entry from the window
       ansible.builtin.fail:
-        msg: "Cannot review the window: no source has an entry from it. Nothing was changed. Correct or add sources in vault_lost_window_sources."
+        msg: >-
+          Cannot review the window: no source has an entry from it. Nothing was changed.
+          {{ 'Correct or add sources in vault_lost_window_sources.' if __vault_lost_window_review.record.devices else no_device }}
+      vars:
+        no_device: The review found no audit device in the restored cluster, so there may be no audit log. Notify the security team.
       when: not __vault_lost_window_review.record.has_entries
 
     - name: Withdraw the access again

@@ -159,6 +159,7 @@ argument_specs:
       dr_drill_vault_unreachable:
         description:
           - Production endpoints that the DR cluster must not reach, each with C(host) and C(port).
+          - Required for the vault part. If Vault manages no database or other system, list a production node of Vault.
         type: list
         elements: dict
         default: []

@@ -1,6 +1,8 @@
 ---
 - name: Check that the receiver responds before sending DR_DRILL_TEST
-  custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': __dr_drill_alert_marker, 'wait': 0}) }}"
+  custodes.security_dr.alert_receiver_info:
+  module_defaults:
+    custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': __dr_drill_alert_marker, 'wait': 0}) }}"
   register: __dr_drill_receiver_check
   failed_when: __dr_drill_receiver_check.msg is defined or __dr_drill_receiver_check.problem | default('') | length > 0
 
@@ -20,7 +22,9 @@
     __dr_drill_labels: "{{ {'alertname': 'DR_DRILL_TEST', 'drill': __dr_drill_alert_marker} | combine(dr_drill_alerting_labels) }}"
 
 - name: Wait until DR_DRILL_TEST reaches the receiver
-  custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine(__dr_drill_search) }}"
+  custodes.security_dr.alert_receiver_info:
+  module_defaults:
+    custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine(__dr_drill_search) }}"
   vars:
     __dr_drill_search: {marker: "{{ __dr_drill_alert_marker }}", since: "{{ __dr_drill_sent.sent }}", wait: "{{ dr_drill_alerting_objective }}"}
   register: __dr_drill_delivery
@@ -39,7 +43,9 @@
   when: not __dr_drill_rehearsal
 
 - name: Wait until a person acknowledges DR_DRILL_TEST
-  custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine(__dr_drill_search) }}"
+  custodes.security_dr.alert_receiver_info:
+  module_defaults:
+    custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine(__dr_drill_search) }}"
   vars:
     __dr_drill_search:
       marker: "{{ __dr_drill_alert_marker }}"

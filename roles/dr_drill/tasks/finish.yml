@@ -10,7 +10,9 @@
 # Sign only the records that this run wrote. Never sign other unsigned records: an attacker may have written them.
 # The hashes come from this run's memory, so a record that was replaced in the meantime is not signed either.
 - name: Sign this drill's record and any record written for a killed drill
-  custodes.security_dr.drill_signature: "{{ dr_drill_signature | combine(item) }}"
+  custodes.security_dr.drill_signature:
+  module_defaults:
+    custodes.security_dr.drill_signature: "{{ dr_drill_signature | combine(item) }}"
   loop:
     - path: "{{ __dr_drill_record.record_file }}"
       sha256: "{{ __dr_drill_record.record.sha256 | default('') }}"
@@ -41,8 +43,9 @@
 
 - name: Show the verdict of each drill part
   ansible.builtin.debug:
-    msg: "{{ [__dr_drill_verdicts | zip(__dr_drill_titles) | map('join', ': '), __dr_drill_record.record_file] | flatten }}"
+    msg: "{{ [__dr_drill_note, __dr_drill_verdicts | zip(__dr_drill_titles) | map('join', ': '), __dr_drill_record.record_file] | flatten }}"
   vars:
+    __dr_drill_note: "{{ [] if dr_drill_mode == 'drill' else 'This rehearsal has checked only the prerequisites of each part.' }}"
     __dr_drill_verdicts: "{{ __dr_drill_record.record.parts | map(attribute='verdict') }}"
     __dr_drill_titles: "{{ __dr_drill_record.record.parts | map(attribute='title') }}"
   when: not ansible_check_mode

@@ -1,6 +1,8 @@
 ---
 - name: Check that the emergency receiver responds
-  custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine({'marker': __dr_drill_miner_marker, 'wait': 0}) }}"
+  custodes.security_dr.alert_receiver_info:
+  module_defaults:
+    custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine({'marker': __dr_drill_miner_marker, 'wait': 0}) }}"
   register: __dr_drill_receiver_check
   failed_when: __dr_drill_receiver_check.msg is defined or __dr_drill_receiver_check.problem | default('') | length > 0
 
@@ -78,7 +80,9 @@
       when: __dr_drill_scan.rc | default(1) != 0
 
     - name: Wait until the alert reaches the emergency receiver
-      custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine(__dr_drill_search) }}"
+      custodes.security_dr.alert_receiver_info:
+      module_defaults:
+        custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine(__dr_drill_search) }}"
       vars:
         __dr_drill_search:
           marker: "{{ __dr_drill_miner_marker }}"

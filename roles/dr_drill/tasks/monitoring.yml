@@ -1,6 +1,8 @@
 ---
 - name: Check that the receiver responds before stopping Prometheus
-  custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': __dr_drill_marker, 'wait': 0}) }}"
+  custodes.security_dr.alert_receiver_info:
+  module_defaults:
+    custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': __dr_drill_marker, 'wait': 0}) }}"
   register: __dr_drill_receiver_check
   failed_when: __dr_drill_receiver_check.msg is defined or __dr_drill_receiver_check.problem | default('') | length > 0
 
@@ -14,7 +16,9 @@
   register: __dr_drill_already_firing
 
 - name: Search the receiver for an earlier alert
-  custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': dr_drill_monitoring_labels.alertname, 'wait': 0}) }}"
+  custodes.security_dr.alert_receiver_info:
+  module_defaults:
+    custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': dr_drill_monitoring_labels.alertname, 'wait': 0}) }}"
   register: __dr_drill_earlier_alert
   # After a failed search, an earlier alert would count as the delivery.
   failed_when: __dr_drill_earlier_alert.msg is defined or __dr_drill_earlier_alert.problem | default('') | length > 0
@@ -53,7 +57,9 @@
       when: __dr_drill_alert.alerts | length == 0
 
     - name: Wait until the alert reaches the receiver
-      custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine(__dr_drill_search) }}"
+      custodes.security_dr.alert_receiver_info:
+      module_defaults:
+        custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine(__dr_drill_search) }}"
       vars:
         __dr_drill_search:
           marker: "{{ dr_drill_monitoring_labels.alertname }}"

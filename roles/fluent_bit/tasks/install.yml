@@ -11,6 +11,21 @@
     gather_subset: [min]
   when: fluent_bit_repository | length > 0 and ansible_facts['os_family'] is not defined
 
+- name: Fail if the role cannot add a repository on this distribution
+  ansible.builtin.fail:
+    msg: >-
+      Cannot add the repository on {{ ansible_facts['distribution'] }}: the role supports only apt and dnf. Nothing was changed.
+      Add the repository yourself, and set fluent_bit_repository to an empty string.
+  when: fluent_bit_repository | length > 0 and ansible_facts['os_family'] not in ['Debian', 'RedHat']
+
+# Before ansible-core 2.20, deb822_repository cannot install this package itself.
+- name: Install the Python package for apt repositories
+  ansible.builtin.apt:
+    name: python3-debian
+    cache_valid_time: 86400
+  when: fluent_bit_repository | length > 0 and ansible_facts['os_family'] == 'Debian'
+  register: __fluent_bit_python_debian
+
 - name: Add the package repository for apt
   ansible.builtin.deb822_repository:
     name: fluent-bit
@@ -18,8 +33,9 @@
     suites: "{{ ansible_facts['distribution_release'] }}"
     components: main
     signed_by: "{{ fluent_bit_repository }}/fluentbit.key"
-    install_python_debian: true
-  when: fluent_bit_repository | length > 0 and ansible_facts['os_family'] == 'Debian'
+  when:
+    - __fluent_bit_python_debian is not skipped
+    - not (ansible_check_mode and __fluent_bit_python_debian is changed)
   register: __fluent_bit_repository
 
 - name: Add the package repository for dnf
@@ -42,3 +58,5 @@
   ansible.builtin.package:
     name: "{{ __fluent_bit_package }}"
     state: present
+  # In check mode, the repository may not exist yet.
+  when: not (ansible_check_mode and fluent_bit_repository | length > 0)

@@ -47,7 +47,9 @@
 
 # If Prometheus does not respond or does not accept a reload, the role fails here, before it changes any file.
 - name: Check that the existing Prometheus can be reloaded
-  custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'cluster_jobs': __monitoring_rules_cluster_jobs}) }}"
+  custodes.security_dr.prometheus_reload:
+  module_defaults:
+    custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'cluster_jobs': __monitoring_rules_cluster_jobs}) }}"
   check_mode: true
   changed_when: false
   when: not monitoring_rules_install | bool

@@ -12,9 +12,11 @@
 # Unlike a restart, a reload does not interrupt monitoring. The module fails if Prometheus has not loaded the alerts
 # afterwards. If the role installs Prometheus, check mode skips this task, because the package may not be installed yet.
 - name: Reload Prometheus and verify its alerts
-  custodes.security_dr.prometheus_reload: >-
-    {{ __monitoring_rules_reload | combine({'force': __monitoring_rules_files_changed,
-    'contents': dict(__monitoring_rules_customized.groups | groupby('name') | map('list'))}) }}
+  custodes.security_dr.prometheus_reload:
+  module_defaults:
+    custodes.security_dr.prometheus_reload: >-
+      {{ __monitoring_rules_reload | combine({'force': __monitoring_rules_files_changed,
+      'contents': dict(__monitoring_rules_customized.groups | groupby('name') | map('list'))}) }}
   when: not (ansible_check_mode and monitoring_rules_install | bool)
   vars:
     __monitoring_rules_files_changed: >-

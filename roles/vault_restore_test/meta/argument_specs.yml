@@ -16,7 +16,9 @@ argument_specs:
         elements: dict
         default: []
       vault_restore_test_node:
-        description: Options of the restored node, such as C(seal_options), C(restored_role_id) and C(allowed_hosts). Key shares are refused.
+        description:
+          - Options of the restored node, such as C(vault_binary), C(seal_options), C(seal_credentials), C(restored_role_id) and C(allowed_hosts).
+          - M(custodes.security_dr.vault_secrets_compare) describes all of them. Key shares are refused.
         type: dict
         default: {}
       vault_restore_test_canaries:

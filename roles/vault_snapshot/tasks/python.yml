@@ -3,7 +3,7 @@
 - name: Gather the operating system family if the play has not gathered it
   ansible.builtin.setup:
     gather_subset: [min]
-  when: ansible_facts['os_family'] is not defined
+  when: ansible_facts['os_family'] is not defined or ansible_facts['python'] is not defined
 
 - name: Install the packages for virtual environments
   ansible.builtin.package:

@@ -16,6 +16,7 @@ __vault_snapshot_needs_optional: >-
 __vault_snapshot_packages:
   Debian: [python3-venv, python3-packaging]
   RedHat: [python3, python3-packaging]
+  Suse: ["python3{{ ansible_facts['python']['version']['minor'] }}-packaging"]
 
 __vault_snapshot_uses_approle: "{{ (vault_snapshot_vault.auth_method | default('approle')) == 'approle' }}"
 __vault_snapshot_creates_approle: >-
