@@ -26,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.erro
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import OPTIONS
 from azure.storage.blob import generate_container_sas
 from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, make_options, put
 from lab import Lab
@@ -33,7 +34,7 @@ from lab.playbook import FORKED_MODULES, make_origin
 from lab.processes import free_port
 from pyrage import x25519
 
-KINDS = ("s3", "gcs", "azure")
+KINDS = [kind for kind in OPTIONS if kind != "filesystem"]
 IDENTITY = x25519.Identity.generate()
 RECIPIENTS = {"age_recipients": [str(IDENTITY.to_public())]}
 _numbers = itertools.count()

@@ -62,7 +62,7 @@ def lock_cluster(
         hosts = [str(result["item"]) for result in conflicts if result["other_holder"]["id"] == other["id"]]
         raise _make_locked_error(other, f"{conflicts[0]['path']} on {', '.join(hosts)}")
     nodes_locked = any(result.get("locked") for result in results)
-    if nodes_locked and store.get("type") in ("s3", "gcs", "azure"):
+    if nodes_locked and store.get("type", "filesystem") != "filesystem":
         # Use a short timeout, because the bucket may be lost too. A recovery that reads its snapshot from a directory
         # must not wait for the bucket.
         store = {**store, "timeout": 5, "retries": 0}

@@ -125,7 +125,7 @@ def _collect_warnings(store: Mapping[str, Any]) -> Iterator[str]:
             f"The backup has no bucket. The controller needs a copy of {store['path']}, because that directory is lost "
             "if this host is lost."
         )
-    elif "session_token" in store:
+    elif store.keys() & {"session_token", "access_token"}:
         yield "The bucket's session token will expire. Replace the credentials in recovery.yml with permanent ones."
     elif not store.keys() & {"secret_key", "service_account_key", "account_key", "sas_token"}:
         yield "The backup uses the role or profile of this host. The controller needs its own access to the bucket."
