@@ -183,6 +183,7 @@ def compile_bytecode(interpreter: str, files: Mapping[str, bytes]) -> dict[str, 
     """
     payload = json.dumps({path: code.decode() for path, code in sorted(files.items())})
     try:
+        # pylint: disable-next=ansible-bad-function
         result = subprocess.run(
             [interpreter, "-S", "-c", _COMPILE],
             input=payload,

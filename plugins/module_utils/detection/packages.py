@@ -226,6 +226,7 @@ class Database:
 
         command = [RPM, "--root", self._reader.root or "/", "--query", *arguments]
         try:
+            # pylint: disable-next=ansible-bad-function
             result = subprocess.run(
                 command, capture_output=True, timeout=MAX_RPM_SECONDS, env={"LC_ALL": "C"}, check=False
             )

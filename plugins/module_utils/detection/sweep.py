@@ -100,6 +100,7 @@ def _list_modified(kind: str, problems: list[str]) -> Iterator[str]:
         return
     environment = {"LC_ALL": "C", "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
     try:
+        # pylint: disable-next=ansible-bad-function
         result = subprocess.run(
             _VERIFY[kind], capture_output=True, timeout=MAX_VERIFY_SECONDS, env=environment, check=False
         )

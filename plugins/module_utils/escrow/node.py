@@ -165,6 +165,7 @@ class EphemeralNode:
 
         with os.fdopen(open_file(self._log, os.O_WRONLY | os.O_APPEND | os.O_CREAT), "ab") as log:
             try:
+                # pylint: disable-next=ansible-bad-function
                 self._process = subprocess.Popen(
                     command,
                     stdin=subprocess.DEVNULL,

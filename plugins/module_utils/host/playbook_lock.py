@@ -169,6 +169,7 @@ def _start_keeper(file: IO[str], pid: int, path: Path) -> None:
         with suppress(AttributeError):  # macOS has no pidfd_open, so the keeper polls instead.
             pidfd = os.pidfd_open(pid)
         fds = [file.fileno(), *([pidfd] if pidfd >= 0 else [])]
+        # pylint: disable-next=ansible-bad-function
         subprocess.Popen(  # The keeper outlives this process.
             [sys.executable, "-I", "-S", "-c", _KEEPER_SCRIPT, str(file.fileno()), str(pid), str(pidfd)],
             stdin=subprocess.DEVNULL,

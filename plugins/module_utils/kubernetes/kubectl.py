@@ -77,6 +77,7 @@ class Kubectl:
                 disk = os.fstatvfs(output.fileno())
                 limit = disk.f_bavail * disk.f_frsize // 2 // 512
                 command = ["/bin/sh", "-c", f'ulimit -f {limit}; exec "$@"', "sh", *command]
+            # pylint: disable-next=ansible-bad-function
             result = subprocess.run(
                 command,
                 input=stdin.encode(),
@@ -135,6 +136,7 @@ class PortForward:
     def __init__(self, kubectl: Kubectl, pod: str, port: int) -> None:
         self._kubectl = kubectl
         self._arguments = ("port-forward", f"pod/{pod}", f":{port}", "--address=127.0.0.1")
+        # pylint: disable-next=ansible-bad-function
         self._process = subprocess.Popen(  # pylint: disable=consider-using-with
             ["/bin/sh", "-c", _UNTIL_STDIN_CLOSES, "sh", *kubectl.command(*self._arguments)],
             stdin=subprocess.PIPE,

@@ -141,6 +141,7 @@ class Sender(NamedTuple):
         deadline = time.monotonic() + TIMEOUT
         command = [self.binary, "-c", os.path.join(work.path, "config.yaml")]
         with work.write("log") as log:
+            # pylint: disable-next=ansible-bad-function
             process = subprocess.Popen(command, env=self.secrets, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         with process:
             try:

@@ -70,6 +70,7 @@ class Network:
         command = ["unshare", "--net", *([] if is_root else ["--user", "--map-current-user"])]
         try:
             with other_end:
+                # pylint: disable-next=ansible-bad-function
                 factory = subprocess.Popen(
                     [*command, sys.executable, "-I", "-S", "-c", _SOCKET_FACTORY],
                     stdin=other_end.fileno(),

@@ -169,6 +169,7 @@ class _Node:
         home = self._sandbox.home
         with os.fdopen(open_file(self._log, os.O_WRONLY | os.O_APPEND | os.O_CREAT), "ab") as log:
             try:
+                # pylint: disable-next=ansible-bad-function
                 process = subprocess.Popen(
                     command,
                     stdin=subprocess.DEVNULL,

@@ -9,6 +9,7 @@ there. Of the host, it sees only the programs, the libraries and the CA certific
 
 from __future__ import annotations
 
+import ctypes
 import os
 import shutil
 import socket
@@ -30,6 +31,7 @@ SYSTEM_PATHS = (
     "/etc/pki/ca-trust",
 )
 _MAX_SINKS = 32
+_MFD_CLOEXEC = 1
 
 
 class Sandbox:
@@ -126,7 +128,11 @@ class NoSandbox:
 
 def write_to_memory(stack: ExitStack, content: bytes) -> int:
     """Return the descriptor of an anonymous file with this content. It is closed with `stack`."""
-    file = stack.enter_context(os.fdopen(os.memfd_create("config"), "wb"))
+    # Portable builds of Python, such as that of conda-forge, have no os.memfd_create.
+    descriptor = ctypes.CDLL(None, use_errno=True).memfd_create(b"config", _MFD_CLOEXEC)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    file = stack.enter_context(os.fdopen(descriptor, "wb"))
     file.write(content)
     file.seek(0)
     return file.fileno()

@@ -456,9 +456,16 @@ class SingleProcessProc(Proc):
         return [str(self._pid)]
 
 
+def is_about_this_python(finding: Finding) -> bool:
+    """A Python in ~/.pyenv or ~/.cache really is in a hidden directory."""
+    python = os.path.realpath(sys.executable)
+    return "/." in python and (finding.rule, finding.subject) == ("process.unusual_executable", python)
+
+
 def scan_process(pid: int) -> dict[str, Finding]:
     result = processes.scan(SingleProcessProc(pid), Options.from_config({}))
-    return {finding.rule: finding for finding in result.findings if pid in finding.evidence.get("pids", ())}
+    findings = [finding for finding in result.findings if not is_about_this_python(finding)]
+    return {finding.rule: finding for finding in findings if pid in finding.evidence.get("pids", ())}
 
 
 def copy_sleep_binary(path: Path) -> Path:
@@ -469,8 +476,8 @@ def copy_sleep_binary(path: Path) -> Path:
 WAIT = "import os; os.write(1, b'.'); os.read(0, 1)"
 RENAMED = "import ctypes; ctypes.CDLL(None).prctl(15, b'[kworker/0:1]', 0, 0, 0); " + WAIT
 IN_MEMORY = f"""
-import os
-fd = os.memfd_create("evil\\n\\x1b[2J", 0)
+import ctypes, os
+fd = ctypes.CDLL(None).memfd_create(b"evil\\n\\x1b[2J", 0)
 os.write(fd, open({str(Path(sys.executable).resolve())!r}, "rb").read())
 os.execve(fd, ["innocent", "-c", {WAIT!r}], dict(os.environ, PYTHONHOME={sys.base_prefix!r}))
 """
@@ -532,4 +539,4 @@ def test_real_test_processes_have_no_findings(start: Callable[..., int]) -> None
     full_scan = processes.scan(Proc(), Options.from_config({}))
     own = [one for one in full_scan.findings if {pid, os.getpid()} & set(one.evidence.get("pids", ()))]
     # In a clone below /tmp, .venv/bin/pytest really is a temporary script.
-    assert [one for one in own if one.rule != "process.temporary_script"] == []
+    assert [one for one in own if one.rule != "process.temporary_script" and not is_about_this_python(one)] == []
