@@ -37,7 +37,7 @@ jobs:
           path: ~/.cache/custodes-lab
           key: lab-${{ runner.os }}-${{ hashFiles('tests/lab/servers/**', 'tests/lab/hosts.py') }}
       # podman and runc are preinstalled.
-      - run: sudo apt-get update -qq && sudo apt-get install --yes -qq debootstrap debian-archive-keyring
+      - run: sudo apt-get update -qq && sudo apt-get install --yes -qq debootstrap debian-archive-keyring pango1.0-tools fonts-dejavu-core fonts-liberation libharfbuzz-subset0
       - run: make ${{ matrix.command }}
 
   # The job above tests the oldest supported ansible-core (from the lock file) with a mid-range Python version.
@@ -49,6 +49,4 @@ jobs:
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065  # v5.6.0
         with:
           python-version: "3.13"
-      - run: make setup PYTHON_BIN=python3.13
-      - run: .venv/bin/uv pip install --no-config --python .venv/bin/python "ansible-core==2.21.*"
-      - run: make unit-all
+      - run: make unit-all PYTHON_BIN=python3.13 ANSIBLE_CORE=2.22

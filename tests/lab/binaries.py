@@ -33,6 +33,7 @@ from .processes import LabError, spawn, tail
 
 _SERVERS = Path(__file__).parent / "servers"
 _REPORT_SECONDS = 15
+_CONDA_OPTIONS = ("--yes", "--quiet", "--override-channels", "--channel=conda-forge")
 Progress = Callable[[str], None]
 
 
@@ -244,7 +245,7 @@ class Downloaded(Program):
         if micromamba and platform.machine() == "x86_64":
             progress(f"downloading {self.title} from conda-forge")
             with tempfile.TemporaryDirectory(prefix="conda-", dir=cache_directory()) as directory:
-                options = ["--yes", "--quiet", "--no-deps", "--override-channels", "--channel=conda-forge"]
+                options = [*_CONDA_OPTIONS, "--no-deps"]
                 command = [micromamba, "create", *options, f"--root-prefix={directory}", "--name=lab", self.conda]
                 result = subprocess.run(command, capture_output=True, text=True, check=False)
                 program = Path(directory, "envs", "lab", "bin", self.name)
@@ -501,6 +502,32 @@ def binary(program: Program, progress: Progress = print) -> Path:
             if not target.exists():
                 program.install(target, progress)
     return target
+
+
+def python_binary(version: str, progress: Progress = print) -> Path:
+    """Return a Python such as ``3.14``: from PATH, or else from conda-forge. Raises LabError."""
+    for path in (f"/usr/bin/python{version}", shutil.which(f"python{version}")):
+        if path and _output(Path(path), "--version").startswith(f"Python {version}."):
+            return Path(path)
+    return conda_python(version, progress) / "bin" / "python"
+
+
+def conda_python(version: str, progress: Progress = print) -> Path:
+    """Return the prefix of a Python from conda-forge, which also runs if it is mounted on a host. Raises LabError."""
+    prefix = cache_directory() / f"python-{version}"
+    with locked("conda-python"):
+        if not (prefix / "complete").exists():
+            if not shutil.which("micromamba"):
+                raise LabError(f"Cannot download Python {version}: install micromamba.")
+            progress(f"downloading Python {version} from conda-forge")
+            shutil.rmtree(prefix, ignore_errors=True)
+            options = [*_CONDA_OPTIONS, f"--root-prefix={prefix.with_name('conda')}", f"--prefix={prefix}"]
+            command = ["micromamba", "create", *options, f"python={version}"]
+            result = subprocess.run(command, capture_output=True, text=True, check=False)
+            if result.returncode:
+                raise LabError(f"Cannot download Python {version}: {result.stderr.strip()}")
+            (prefix / "complete").touch()
+    return prefix
 
 
 def _is_usable(program: Program, path: Path) -> bool:

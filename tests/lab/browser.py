@@ -54,6 +54,7 @@ class Browser:
         # Chromium expects the pipes at file descriptors 3 and 4.
         redirect_script = f'exec 3<&{child_in} 4>&{child_out}; exec "$@"'
         options = ["--headless=new", "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--no-first-run"]
+        options += ["--disable-background-networking", "--disable-component-update", "--disable-quic", "--disable-sync"]
         command = ["bash", "-c", redirect_script, "bash", chromium(), *options, f"--user-data-dir={self._profile.name}"]
         self._process = subprocess.Popen(
             command,
@@ -98,12 +99,14 @@ class Browser:
                 result: dict[str, Any] = response["result"]
                 return result
 
-    def open(self, file: Path, *, width: int = 1000, scheme: str = "light", media: str = "screen") -> None:
+    def open(
+        self, file: Path, *, width: int = 1000, scheme: str = "light", media: str = "screen", query: str = ""
+    ) -> None:
         """Open a file in a window of this width in pixels, with this preferred color scheme."""
         features = [{"name": "prefers-color-scheme", "value": scheme}]
         self.call("Emulation.setEmulatedMedia", media=media, features=features)
         self.call("Emulation.setDeviceMetricsOverride", width=width, height=900, deviceScaleFactor=1, mobile=False)
-        self.call("Page.navigate", url=file.as_uri())
+        self.call("Page.navigate", url=file.as_uri() + query)
         while self._read().get("method") != "Page.loadEventFired":
             pass
 
@@ -137,5 +140,5 @@ class Browser:
             self.complaints.append(json.dumps(event)[:500])
         elif method == "Log.entryAdded" and event["entry"]["level"] == "error":
             self.complaints.append(event["entry"]["text"])
-        elif method == "Network.requestWillBeSent" and not event["request"]["url"].startswith("file:"):
+        elif method == "Network.requestWillBeSent" and not event["request"]["url"].startswith(("file:", "data:")):
             self.complaints.append(event["request"]["url"])

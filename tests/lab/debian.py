@@ -38,12 +38,12 @@ def install_programs(packages: Mapping[str, str], users: str) -> None:
     """As root, install the missing programs with their dependencies. Only use this for packages without a server.
 
     Args:
-        packages: the package of each program.
+        packages: the packages of each program, separated by spaces.
         users: the parts of the lab that need the programs, for the error message.
 
     Raises LabError with the installation command.
     """
-    missing = [package for program, package in packages.items() if shutil.which(program) is None]
+    missing = [name for program, names in packages.items() if not shutil.which(program) for name in names.split()]
     if not missing:
         return
     install = ["apt-get", "install", "--yes", "--no-install-recommends", *missing]

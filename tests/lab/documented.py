@@ -43,8 +43,9 @@ _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 # Programs that are not checked, and the reason.
 UNCHECKED = {
     **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "tail", "python3"), "standard tool on every host"),
-    **dict.fromkeys(("df", "du", "rsync", "timedatectl"), "standard tool on every host"),
-    **dict.fromkeys(("cd", "export", "source"), "shell builtin"),
+    **dict.fromkeys(("df", "du", "sha256sum", "tar", "timedatectl"), "standard tool on every host"),
+    **dict.fromkeys(("cd", "export", "read", "source"), "shell builtin"),
+    **dict.fromkeys(("cp", "editor", "ssh"), "standard tool on every controller"),
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
     "git": "it needs the repository's public address",
     "helm": "its options depend on the chart",
@@ -58,8 +59,6 @@ UNCHECKED = {
     "ansible-builder": "not part of the project's environment",
     "ansible-navigator": "not part of the project's environment",
     "ansible-pull": "it needs a repository of the user's",
-    "jq": "not part of the project's environment",
-    "ssh-keygen": "the tests of signatures run it",
 }
 
 
@@ -110,6 +109,7 @@ def commands(text: str, page: str = "") -> list[Command]:
 
 
 def _is_command(code: str) -> bool:
+    code = code.removeprefix("sudo ")
     first, _space, rest = code.partition(" ")
     # Inline `custodes detect` only names the command, and `pip …` or `make …` may be ordinary words.
     return bool(rest) and first in _CHECKS and not re.fullmatch(r"custodes \w+", code)

@@ -4,6 +4,7 @@
 """Hosts with systemd for tests of roles: podman containers of a Debian image, with ssh.
 
 No image registry is needed: debootstrap creates the image once, and the cache directory keeps it.
+LAB_SUITE selects the release: bookworm (Debian 12, the default) or trixie (Debian 13).
 """
 
 from __future__ import annotations
@@ -49,7 +50,9 @@ _INCLUDE = (
     "systemd,systemd-sysv,dbus,python3,python3-apt,python3-packaging,python3-venv,sudo,iproute2,procps,curl,"
     "ca-certificates,cron,openssh-server,unzip,bubblewrap"
 )
-_SUITE, _PYTHON = "bookworm", "3.11"
+_PYTHONS = {"bookworm": "3.11", "trixie": "3.13"}
+_SUITE = os.environ.get("LAB_SUITE") or "bookworm"
+_PYTHON = _PYTHONS.get(_SUITE, "")
 _PATH = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
 _DOWNLOAD = """
 apt-get update -qq
@@ -244,7 +247,7 @@ def wheels() -> Path:
     The wheels are downloaded on first use. Raises LabError.
     """
     lock = Path(__file__).resolve().parents[2] / "roles/vault_snapshot/files/requirements.lock"
-    wanted = hashlib.sha256(lock.read_bytes()).hexdigest()[:16]
+    wanted = hashlib.sha256(lock.read_bytes() + _PYTHON.encode()).hexdigest()[:16]
     directory = cache_directory() / f"wheels-{wanted}"
     with locked("hosts-wheels"):
         if not directory.exists():
@@ -301,6 +304,8 @@ def sweep() -> None:
 
 def host_image() -> str:
     """Return the name of the image for hosts. Create it on first use (1.5 minutes). Raises LabError."""
+    if not _PYTHON:
+        raise LabError(f"LAB_SUITE is {_SUITE!r}. Set it to {' or '.join(_PYTHONS)}.")
     _install_programs()
     recipe = json.dumps([_SUITE, _INCLUDE, USER, _UID, _FILES])
     wanted = hashlib.sha256(recipe.encode()).hexdigest()[:16]

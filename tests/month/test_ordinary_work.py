@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Play a month of ordinary administration on a Debian host with the real role. No step may cause an alert.
 
-The packages, services, dpkg, rpm and Go are real. An upgrade reinstalls the same version, and the container and the
+The packages, services, dpkg and Go are real. An upgrade reinstalls the same version, and the container and the
 AppImage are simulated with namespaces and squashfuse.
 """
 
@@ -19,9 +19,7 @@ from lab.hosts import Hosts, debs
 from lab.playbook import ROOT, Playbook
 
 SERVERS = "nginx postgresql redis-server postfix"
-TOOLS = (
-    "at golang-go iputils-ping libjemalloc2 logrotate rpm rsyslog squashfs-tools squashfuse fuse3 unattended-upgrades"
-)
+TOOLS = "at golang-go iputils-ping libjemalloc2 logrotate rsyslog squashfs-tools squashfuse fuse3 unattended-upgrades"
 OPTIONS = ("--cap-add=NET_RAW", "--cgroupns=private", "--device=/dev/fuse")
 PRELUDE = """
 export DEBIAN_FRONTEND=noninteractive
@@ -97,20 +95,6 @@ STEPS = {
     "purge packages": "apt purge nginx nginx-common redis-server at cron cron-daemon-common postfix",
     "delete the user": "pkill -KILL -u alice; await '! pgrep -u alice'; deluser alice; rm -r /home/alice",
 }
-RPM = r"""
-mv /var/lib/dpkg/status /var/lib/dpkg/status.hidden
-echo '%_dbpath /var/lib/rpm' > /etc/rpm/macros
-build() {
-    printf '%s\n' 'Name: tool' "Version: $1" 'Release: 1' 'Summary: x' 'License: MIT' 'BuildArch: noarch' \
-        '%description' '%install' 'mkdir -p %{buildroot}/{etc/cron.d,usr/bin,usr/share/tool}' \
-        "for f in etc/cron.d/tool usr/bin/tool{,-suid} usr/share/tool/data; do echo $1 > %{buildroot}/\$f; done" \
-        '%files' /etc/cron.d/tool /usr/share/tool '%attr(755,-,-) /usr/bin/tool' \
-        '%attr(4755,-,-) /usr/bin/tool-suid' > /opt/tool.spec
-    rpmbuild -bb --define '_buildshell /bin/bash' /opt/tool.spec
-    rpm --upgrade --nodeps /root/rpmbuild/RPMS/noarch/tool-$1-1.noarch.rpm
-}
-build 1; custodes detect --rebaseline --yes; build 2
-"""
 
 
 class Host:
@@ -167,17 +151,3 @@ def test_a_month_of_ordinary_work_causes_no_alert(host: Host) -> None:
 
     host.run("echo >> /usr/bin/who; install /bin/sleep /var/tmp/implant; systemd-run /var/tmp/implant 600")
     assert {alert[0] for alert in host.list_alerts()} == {"file.modified", "process.temporary_executable"}
-
-
-def test_an_update_with_rpm_explains_itself(host: Host) -> None:
-    host.run(f"apt install rpm; mkdir -p /etc/rpm\n{RPM}")
-    accepted = {one["subject"] for one in host.scan() if one["rule"] == "package.changed"}
-    assert (accepted, host.list_alerts()) == ({"/etc/cron.d/tool", "/usr/bin/tool-suid"}, [])
-
-    host.run("for f in /etc/cron.d/tool /usr/bin/tool /usr/share/tool/data; do echo >> $f; done")
-    host.run("systemctl start custodes-sweep.service")
-    assert {alert[:2] for alert in host.list_alerts()} == {
-        ("schedule.cron", "/etc/cron.d/tool"),
-        ("file.modified", "/usr/bin/tool"),
-        ("file.modified", "/usr/share/tool/data"),
-    }

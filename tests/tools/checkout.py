@@ -1,14 +1,35 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""List the files of the checkout, including those that are not committed yet."""
+"""The files and the metadata of the checkout, and virtual environments for its tools."""
 
 from __future__ import annotations
 
+import shutil
 import subprocess
+import sys
 from pathlib import Path
+from typing import Any
+
+import yaml
 
 ROOT = Path(__file__).resolve().parents[2]
+
+
+def read_galaxy() -> dict[str, Any]:
+    """Return the content of galaxy.yml."""
+    return dict(yaml.safe_load((ROOT / "galaxy.yml").read_text()))
+
+
+def create_venv(venv: Path, lock: Path) -> None:
+    """Create a virtual environment with only the packages of a lock file. Raises subprocess.CalledProcessError."""
+    uv, python = str(Path(sys.executable).with_name("uv")), str(venv / "bin" / "python")
+    options = ["--quiet", "--require-hashes", "--only-binary=:all:", "--requirement", str(lock)]
+    subprocess.run([uv, "venv", "--no-config", "--quiet", "--python", sys.executable, str(venv)], check=True)
+    if subprocess.call([uv, "pip", "install", "--no-config", "--link-mode=hardlink", "--python", python, *options]):
+        # As in setup.sh: pip may reach a package index that uv cannot reach.
+        pip = [sys.executable, "-m", "pip", "--python", python, "install", "--no-user", f"--prefix={venv}"]
+        subprocess.run([*pip, *options], check=True)
 
 
 def collect_garbage_rarely(site_packages: Path) -> None:
@@ -29,3 +50,12 @@ def files() -> list[Path]:
     )
     names = {Path(name) for name in listing.stdout.decode().split("\0") if name}
     return sorted(name for name in names if (ROOT / name).is_file())
+
+
+def copy_checkout(target: Path) -> None:
+    """Replace `target` by a copy of the files that git tracks or would add."""
+    shutil.rmtree(target, ignore_errors=True)
+    for name in files():
+        destination = target / name
+        destination.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy2(ROOT / name, destination, follow_symlinks=False)

@@ -11,17 +11,15 @@ directory. That HOME has a pip.conf with the current pip settings, and a bootstr
 from __future__ import annotations
 
 import ast
-import hashlib
 import os
 import re
-import shutil
 import subprocess
 import sys
 from importlib.util import find_spec
 from pathlib import Path
 
 from lab.cache import cache_directory, locked
-from tools.checkout import ROOT, collect_garbage_rarely, files
+from tools.checkout import collect_garbage_rarely, copy_checkout
 
 HALVES = [
     ["--skip-test=pylint", "--skip-test=pep8"],
@@ -30,16 +28,17 @@ HALVES = [
 ]
 """Arguments of two runs that take about the same time. They share no virtual environment, so they run side by side."""
 
-GET_PIP = '''"""Replacement of get-pip.py that installs pip with ensurepip, and then the requested packages."""
+GET_PIP = '''"""Replacement of get-pip.py that runs pip from the wheel that comes with Python."""
 import ensurepip
-import os
+import glob
 import subprocess
 import sys
+import sysconfig
 
-environment = dict(os.environ)  # ensurepip sets PIP_CONFIG_FILE to os.devnull
-ensurepip.bootstrap()
+directories = filter(None, (sysconfig.get_config_var("WHEEL_PKG_DIR"), f"{ensurepip.__path__[0]}/_bundled"))
+wheel = next(wheel for directory in directories for wheel in glob.glob(f"{directory}/pip-*.whl"))
 arguments = [argument for argument in sys.argv[1:] if argument not in ("--no-setuptools", "--no-wheel")]
-sys.exit(subprocess.call([sys.executable, "-m", "pip", "install", *arguments], env=environment))
+sys.exit(subprocess.call([sys.executable, f"{wheel}/pip", "install", "--ignore-installed", "--no-compile", *arguments]))
 '''
 
 COMPILE_ONCE = '''"""Compile each source once. The import test loads module_utils again for each file it checks."""
@@ -64,15 +63,6 @@ def _compile_once(*arguments, **options):
 if "SANITY_IMPORTER_TYPE" in os.environ:
     builtins.compile = _compile_once
 '''
-
-
-def copy_checkout(target: Path) -> None:
-    """Replace `target` by a copy of the files that git tracks or would add."""
-    shutil.rmtree(target, ignore_errors=True)
-    for name in files():
-        destination = target / name
-        destination.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy2(ROOT / name, destination, follow_symlinks=False)
 
 
 def pip_configuration() -> str:
@@ -139,8 +129,7 @@ def main(arguments: list[str]) -> int:
     home.mkdir(parents=True, exist_ok=True)
     with locked("sanity"):
         prepare_home(home)
-        checkout_id = hashlib.sha256(str(ROOT).encode()).hexdigest()[:8]
-        target = base / checkout_id / "ansible_collections" / "custodes" / "security_dr"
+        target = base / "ansible_collections" / "custodes" / "security_dr"
         copy_checkout(target)
         # If XDG_CONFIG_HOME were set, pip would ignore those settings. PYTHONPATH would affect the import checks.
         environment = {

@@ -5,6 +5,7 @@
 #
 # Creates .venv for all layers of the tests, unless it is up to date.
 # A change of tests/requirements.lock, of the Python version or of the directory rebuilds it.
+# ANSIBLE_CORE=2.21 replaces the locked ansible-core with the newest release of that series.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)"
@@ -31,7 +32,7 @@ if command -v flock >/dev/null; then
 fi
 
 hash_of() { "$1" -c 'import hashlib, sys; print(hashlib.sha256(sys.stdin.buffer.read()).hexdigest())'; }
-wanted() { { cat "$lock" "$bytecode"; printf '%s\n' "$root" "$("$1" -VV)"; } | hash_of "$1"; }
+wanted() { { cat "$lock" "$bytecode"; printf '%s\n' "$root${ANSIBLE_CORE:-}" "$("$1" -VV)"; } | hash_of "$1"; }
 
 if [ -x "$venv/bin/python" ] && [ -f "$stamp" ] && [ "$(cat "$stamp")" = "$(wanted "$venv/bin/python" 2>/dev/null)" ]; then
     exit 0
@@ -46,8 +47,8 @@ find_python() {
     [ -z "${PYTHON_BIN:-}" ] || candidates=("$PYTHON_BIN")
     for candidate in "${candidates[@]}"; do
         "$candidate" -c '
-import sys, ensurepip, venv
-if not (3, 11) <= sys.version_info[:2] <= (3, 13):
+import os, sys, ensurepip, venv
+if not (3, 11) <= sys.version_info[:2] <= (3, 99 if os.environ.get("ANSIBLE_CORE") else 13):
     sys.exit(1)
 print(getattr(sys, "_base_executable", sys.executable))' 2>/dev/null && return
     done
@@ -109,6 +110,9 @@ if ! install_with_uv; then
     say "installing the same packages with pip instead (about 90 seconds)"
     "${pip[@]}" --requirement "$lock" >&2
 fi
+
+[ -z "${ANSIBLE_CORE:-}" ] ||
+    "$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile --only-binary=:all: "ansible-core==$ANSIBLE_CORE.*" >&2
 
 # Make the checkout available under its collection name: to Ansible through ansible.cfg, to Python through the .pth file.
 mkdir -p "$venv/collections/ansible_collections/custodes"
