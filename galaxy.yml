@@ -41,8 +41,11 @@ build_ignore:
   - ansible.cfg
   - build
   - changelogs/.plugin-cache.yaml
+  - host-detection-rollout
   - inventory
   - Makefile
   - molecule
   - pyproject.toml
+  - recovery.yml
   - tests
+  - vault-*

@@ -1,10 +1,11 @@
 ---
-# An execution environment with this collection, for AWX, Automation Controller and ansible-navigator:
+# An execution environment with this collection, for AWX, Automation Controller and ansible-navigator. Run in a clone:
 #
+#   make dist
 #   pip install ansible-builder
-#   ansible-builder build -f docs/reference/execution-environment.yml -t security-dr
+#   ansible-builder build -f docs/reference/execution-environment.yml -c build/context -t security-dr
 #
-# What the collection itself needs comes from its meta/execution-environment.yml, which ansible-builder reads by itself.
+# ansible-builder reads the collection's Python requirements from its meta/execution-environment.yml.
 version: 3
 images:
   base_image:
@@ -16,13 +17,16 @@ dependencies:
   ansible_core:
     package_pip: ansible-core>=2.19,<2.22
   ansible_runner:
-    package_pip: ansible-runner>=2.4
+    package_pip: ansible-runner~=2.4
+  system:
+    - openssh-clients [platform:rpm]
   galaxy:
     collections:
-      - name: https://github.com/custodes/security_dr.git
-        type: git
-        version: main
+      - name: dist/collection.tar.gz
+        type: file
+additional_build_files:
+  - src: ../../build/dist/custodes-security_dr-*.tar.gz
+    dest: dist
 additional_build_steps:
-  prepend_base:
-    # ssh to the hosts, and git for the collection above.
-    - RUN dnf install --assumeyes git-core openssh-clients && dnf clean all
+  prepend_galaxy:
+    - COPY _build/dist/*.tar.gz /build/dist/collection.tar.gz

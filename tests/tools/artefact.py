@@ -19,13 +19,20 @@ import tarfile
 import tempfile
 from pathlib import Path
 
-from tools import docs
+from tools import dist, docs
 from tools.checkout import ROOT, files
 
 GENERATED_FILES = {"MANIFEST.json", "FILES.json"}
 SHIPPED = {"LICENSE", "README.md", "docs", "meta", "playbooks", "plugins", "roles"}
 """Top-level files and directories that the artefact must contain in full."""
 
+DEFINITION = "docs/reference/execution-environment.yml"
+VALIDATE_SBOM = """
+import sys
+from cyclonedx.schema import SchemaVersion
+from cyclonedx.validation.json import JsonStrictValidator
+sys.exit(JsonStrictValidator(SchemaVersion.V1_6).validate_str(open(sys.argv[1]).read()))
+"""
 IMPORTER = {"GALAXY_IMPORTER_RUN_ANSIBLE_DOC": "false", "GALAXY_IMPORTER_RUN_ANSIBLE_LINT": "false"}
 # `make docs` reads the generated pages, which takes most of the time.
 LINT = ["antsibull-docs", "lint-collection-docs", "--plugin-docs", "--validate-collection-refs=self", "--skip-rstcheck"]
@@ -44,15 +51,26 @@ def passes_galaxy_checks(tarball: Path, directory: Path) -> bool:
     return subprocess.run([*LINT, str(collection)], cwd=directory, env=env, check=False).returncode == 0 and clean
 
 
+def check_release_files(tarball: Path, directory: Path) -> None:
+    """Validate the SBOM, and the definition of the execution environment. Raises subprocess.CalledProcessError."""
+    (sbom,) = tarball.parent.glob("*.cdx.json")
+    (directory / DEFINITION).parent.mkdir(parents=True)
+    shutil.copyfile(ROOT / DEFINITION, directory / DEFINITION)
+    for command in (["python", "-c", VALIDATE_SBOM, str(sbom)], ["ansible-builder", "create", "-f", DEFINITION]):
+        subprocess.run(command, cwd=directory, env=docs.environment(directory), check=True)
+
+
 def main() -> int:
     """Report every problem of the artefact. Return the exit code."""
     with tempfile.TemporaryDirectory(prefix="custodes-artefact-") as name:
         directory = Path(name)
         subprocess.run(["ansible-galaxy", "collection", "build", "--output-path", name], cwd=ROOT, check=True)
-        (tarball,) = directory.glob("*.tar.gz")
-        with tarfile.open(tarball) as archive:
+        # An installation from the directory selects the same files as this build of the working tree.
+        with tarfile.open(next(directory.glob("*.tar.gz"))) as archive:
             shipped = {member.name for member in archive.getmembers() if not member.isdir()}
+        tarball = dist.build(directory / "build" / "dist")
         is_accepted = passes_galaxy_checks(tarball, directory)
+        check_release_files(tarball, directory)
     checkout_files = {str(path) for path in files()}
     ignored = sorted(shipped - checkout_files - GENERATED_FILES)
     missing = sorted(name for name in checkout_files - shipped if name.split("/")[0] in SHIPPED)
