@@ -19,7 +19,7 @@ demo: setup ## back up a real cluster, lose all of it, and recover it, on loopba
 drill: setup ## run the quarterly drill on loopback and write its report (the first run builds Loki: 3 to 5 minutes; V=1: all output)
 	@$(PYTHON) -m drill $(VERBOSE)
 
-test: setup ## unit, lint, sanity, integration and molecule, side by side, with a table at the end
+test: setup ## unit, lint, sanity, docs, integration and molecule, side by side, with a table at the end
 	@$(LAYERS)
 
 unit: setup ## the quick loop: no real servers, half a minute
@@ -43,7 +43,7 @@ molecule: setup ## roles and playbooks on hosts with systemd: containers of this
 pki: setup ## rotations with real SPIRE, ACME and Kubernetes, and trust stores with real clients (the first run builds SPIRE)
 	@$(LAYERS) pki
 
-month: setup ## host detection during a month of ordinary administration, and with rpm (downloads 250 MB of packages)
+month: setup ## host detection during a month of ordinary administration (downloads 250 MB of packages)
 	@$(LAYERS) month
 
 kubernetes: setup ## recoveries, faults and manifests on a real Kubernetes node, which takes root and micromamba
@@ -55,29 +55,47 @@ logs: setup ## the log pipeline with real Loki, OpenSearch, Elasticsearch and S3
 compat: setup ## backup, recovery and upgrades on four versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m compat $(ONLY)
 
+matrix: setup ## other controllers and hosts: ansible-core 2.19 to 2.22, Debian 13, Python 3.9, arm64 (ONLY="NAME ...": some rows)
+	@$(PYTHON) -m matrix $(ONLY)
+
 bench: setup ## side by side with what a user would do without us (needs Vault as well)
 	@$(LAYERS) vault bench
 
-docs: setup ## the HTML documentation of all modules and roles, in build/docs
+docs: setup ## the HTML site with runbooks, guides, reference and search, in build/docs
 	@$(PYTHON) -m tools.docs
 
+runbooks: setup ## all runbooks with your addresses, in build/runbooks.pdf (INVENTORY=PATH ARGS="-e @FILE" PAPER=letter)
+	@$(PYTHON) -m tools.runbooks $(if $(INVENTORY),--inventory "$$INVENTORY") $(if $(PAPER),--paper "$$PAPER") $(ARGS)
+
+pictures: demo ## recreate the pictures in docs/images
+	@$(PYTHON) -m tools.pictures
+
+dist: setup ## the reproducible artifact, its SBOM and their checksums, in build/dist
+	@$(PYTHON) -m tools.dist
+
+release: setup ## record the public API and write CHANGELOG.md, for the version in galaxy.yml
+	@$(PYTHON) -m tools.public_api
+	@PATH="$(CURDIR)/.venv/bin:$$PATH" LC_ALL=C.UTF-8 antsibull-changelog release --reload-plugins
+
 format: setup ## let ruff rewrite what it can, and write the generated tables
-	@.venv/bin/ruff check --fix .
+	@.venv/bin/ruff check --fix-only .
 	@.venv/bin/ruff format .
 	@$(PYTHON) -m tools.reference
+	@.venv/bin/ruff check .
 
 setup: ## only install what the other targets need
 	@tests/tools/setup.sh
 
-lock: setup ## update the locks of the tests, the documentation, and the snapshot agent on the hosts
+# Without the extras, an old pip treats pyjwt[crypto] as a package that is not pinned.
+lock: setup ## update the locks of the tests, the documentation, the controller, and the snapshot agent on the hosts
 	@for lock in 3.11:tests/requirements 3.11:tests/docs.requirements 3.9:roles/vault_snapshot/files/requirements \
-    3.9:roles/vault_snapshot/files/optional; do \
+    3.9:roles/vault_snapshot/files/optional 3.11:meta/controller-requirements; do \
 	    .venv/bin/uv pip compile --no-config --quiet --upgrade --universal --python-version $${lock%:*} --generate-hashes --no-header --no-annotate \
-	        $${lock#*:}.txt --output-file $${lock#*:}.lock || exit 1; \
+	        --no-strip-extras $${lock#*:}.txt --output-file $${lock#*:}.lock || exit 1; \
 	done
 
 clean: ## remove .venv and every output in this directory (the cache of built servers stays)
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test unit unit-all lint sanity integration molecule pki month kubernetes logs compat bench docs format setup lock clean
+.PHONY: help demo drill test unit unit-all lint sanity integration molecule pki month kubernetes logs compat matrix bench docs runbooks pictures dist release format setup lock clean

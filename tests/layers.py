@@ -78,7 +78,6 @@ def _lint() -> list[Command]:
         [PYTHON, "-m", "tools.alert_rules"],
         [PYTHON, "-m", "tools.reference", "--check"],
         [PYTHON, "-m", "tools.artefact"],
-        [PYTHON, "-m", "tools.docs"],
         [PYTHON, "-m", "tools.wording"],
     ]
 
@@ -108,6 +107,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "unit-2": lambda: [[*QUICK_UNIT_TESTS, "tests/unit", *(f"--ignore={path}" for path in _first_half())]],
     "unit-all": lambda: [[*UNIT_TESTS, "tests/unit"]],
     "lint": _lint,
+    "docs": lambda: [[PYTHON, "-m", "tools.docs"], [*PYTEST, "tests/docsite"]],
     "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
     "openbao": lambda: _program("openbao"),
     "loki": lambda: _program("loki"),
@@ -166,7 +166,7 @@ LANES: list[list[str]] = [
     ["molecule-vault", "molecule"],
     ["unit-all", "integration-vault"],
     ["lint"],
-    ["sanity"],
+    ["sanity", "docs"],
     ["vault"],
     ["loki", "step-ca", "alertmanager"],
 ]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Build the HTML documentation of all modules and roles in build/docs, with the tools that also check the artefact."""
+"""Build the HTML site in build/docs, with the tools that also check the artefact."""
 
 from __future__ import annotations
 
@@ -14,13 +14,35 @@ import tempfile
 from pathlib import Path
 
 from lab.cache import cache_directory, locked
-from tools.checkout import ROOT, collect_garbage_rarely
+from tools.checkout import ROOT, collect_garbage_rarely, create_venv, files, read_galaxy
 
 COLLECTION = "custodes.security_dr"
 OUTPUT = ROOT / "build" / "docs"
 LOCK = ROOT / "tests" / "docs.requirements.lock"
 VENV = ROOT / ".venv" / "docs"
 
+TOP_LEVEL_PAGES = ("README.md", "CHANGELOG.md", "SECURITY.md", "CONTRIBUTING.md", "CODE_OF_CONDUCT.md", "LICENSE")
+MENU = {
+    "Runbooks": ("By symptom and by alert <runbooks/README>", "runbooks/disasters/*"),
+    "Guides": ("Install and first steps </README>", "guides/*"),
+    "Reference": ("Options of modules and roles </collection/index>", "reference/*"),
+    "Project": ("Release notes </CHANGELOG>", "/SECURITY", "/CONTRIBUTING", "/CODE_OF_CONDUCT"),
+}
+SETTINGS = {
+    "project": COLLECTION,
+    "root_doc": "docs/README",
+    "extensions": ["myst_parser", "sphinx_antsibull_ext"],
+    "myst_heading_anchors": 4,
+    "highlight_language": "text",
+    "smartquotes": False,
+    "html_theme": "furo",
+    "html_static_path": ["docs/docsite/site.css"],
+    "html_css_files": ["site.css"],
+    "html_copy_source": False,
+    "html_show_copyright": False,
+    # Summaries need requests, which a browser refuses for a site on the local disk.
+    "html_show_search_summary": False,
+}
 EXTERNAL_LABELS = {
     "action_plugins": "plugins/action.html",
     "ansible_configuration_settings": "reference_appendices/config.html",
@@ -32,22 +54,14 @@ EXTERNAL_LABELS = {
 def install() -> None:
     """Install the tools into a separate environment, unless it is up to date with the lock file."""
     stamp = VENV / "installed.lock"
-    if stamp.is_file() and stamp.read_bytes() == LOCK.read_bytes():
-        return
-    print("docs: installing the packages of tests/docs.requirements.lock", flush=True)
-    shutil.rmtree(VENV, ignore_errors=True)
-    uv = str(Path(sys.executable).with_name("uv"))
-    install_options = ["--quiet", "--require-hashes", "--only-binary=:all:", "--requirement", str(LOCK)]
-    subprocess.run([uv, "venv", "--no-config", "--quiet", "--python", sys.executable, str(VENV)], check=True)
-    python = str(VENV / "bin" / "python")
-    if subprocess.run(
-        [uv, "pip", "install", "--no-config", "--link-mode=hardlink", "--python", python, *install_options], check=False
-    ).returncode:
-        # As in setup.sh: pip may reach a package index that uv cannot reach.
-        pip = [sys.executable, "-m", "pip", "--python", python, "install", "--no-user", f"--prefix={VENV}"]
-        subprocess.run([*pip, *install_options], check=True)
-    collect_garbage_rarely(next(VENV.glob("lib/*/site-packages")))
-    shutil.copyfile(LOCK, stamp)
+    with locked("docs-tools"):
+        if stamp.is_file() and stamp.read_bytes() == LOCK.read_bytes():
+            return
+        print("docs: installing the packages of tests/docs.requirements.lock", flush=True)
+        shutil.rmtree(VENV, ignore_errors=True)
+        create_venv(VENV, LOCK)
+        collect_garbage_rarely(next(VENV.glob("lib/*/site-packages")))
+        shutil.copyfile(LOCK, stamp)
 
 
 def environment(collections: Path) -> dict[str, str]:
@@ -62,7 +76,7 @@ def environment(collections: Path) -> dict[str, str]:
 
 
 def _build_site(command: list[str], pages: Path, env: dict[str, str]) -> None:
-    """Put the site into OUTPUT. Sphinx takes half a minute, so the cache keeps the site of the last pages."""
+    """Put the site into OUTPUT. Sphinx takes a minute, so the cache keeps the site of the last pages."""
     sources = [(str(file.relative_to(pages)), file.read_bytes()) for file in sorted(pages.rglob("*")) if file.is_file()]
     digest = hashlib.sha256(repr((command, sources, LOCK.read_bytes())).encode()).hexdigest()[:16]
     site = cache_directory() / "docs" / digest
@@ -76,31 +90,55 @@ def _build_site(command: list[str], pages: Path, env: dict[str, str]) -> None:
         shutil.copytree(site, OUTPUT)
 
 
+def _copy_pages(pages: Path) -> None:
+    """Copy the Markdown pages in the layout of the repository, so that the same links work in both places."""
+    for name in files():
+        if (
+            name.parts[0] in ("docs", "manifests", "playbooks")
+            or name.match("roles/*/README.md")
+            or str(name) in TOP_LEVEL_PAGES
+        ):
+            (pages / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(ROOT / name, pages / name)
+    for page in pages.rglob("*.md"):
+        # Pygments takes HCL for Terraform, and cannot read Vault's policies.
+        page.write_text(page.read_text().replace("```hcl", "```text"))
+    for page in [*pages.glob("docs/runbooks/alerts/*.md"), *pages.glob("roles/*/README.md")]:
+        # An index links to these pages. They would make the menu too long.
+        page.write_text(f"---\norphan: true\n---\n{page.read_text()}")
+    with (pages / "docs" / "README.md").open("a") as start_page:
+        for caption, entries in MENU.items():
+            lines = ["", "```{toctree}", ":hidden:", ":glob:", f":caption: {caption}", "", *entries, "```", ""]
+            start_page.write("\n".join(lines))
+
+
+def _generate_reference(directory: Path, env: dict[str, str]) -> None:
+    """Write the pages of the modules, filters and roles."""
+    directory.mkdir(mode=0o755)
+    config = f"--config-file={ROOT}/docs/docsite/antsibull-docs.cfg"
+    generate = ["antsibull-docs", config, "collection", "--use-current", "--squash-hierarchy", "--fail-on-error"]
+    subprocess.run([*generate, "--no-breadcrumbs", "--dest-dir", ".", COLLECTION], cwd=directory, env=env, check=True)
+    links = [
+        f".. _{label}:\n\n{label.replace('_', ' ').capitalize()}\n{'-' * len(label)}\n\n"
+        f"See https://docs.ansible.com/ansible/latest/{page}\n"
+        for label, page in EXTERNAL_LABELS.items()
+    ]
+    title = "Ansible's own documentation"
+    (directory / "ansible.rst").write_text("\n".join([":orphan:", "", title, "=" * len(title), "", *links]))
+
+
 def main() -> None:
-    """Build the site. Raises subprocess.CalledProcessError if a tool reports a warning."""
+    """Build the site. Raises subprocess.CalledProcessError for any warning, such as a broken link."""
     install()
     with tempfile.TemporaryDirectory(prefix="custodes-docs-") as directory:
-        pages = Path(directory, "pages")
-        pages.mkdir()
-        env = environment(ROOT / ".venv" / "collections")
-        generate = ["antsibull-docs", "collection", "--use-current", "--squash-hierarchy", "--fail-on-error"]
-        subprocess.run([*generate, "--dest-dir", str(pages), COLLECTION], cwd=directory, env=env, check=True)
-        links = [
-            f".. _{label}:\n\n{label.replace('_', ' ').capitalize()}\n{'-' * len(label)}\n\n"
-            f"See https://docs.ansible.com/ansible/latest/{page}\n"
-            for label, page in EXTERNAL_LABELS.items()
-        ]
-        title = "Ansible's own documentation"
-        Path(pages, "ansible.rst").write_text("\n".join([":orphan:", "", title, "=" * len(title), "", *links]))
+        pages, env = Path(directory, "pages"), environment(ROOT / ".venv" / "collections")
+        _copy_pages(pages)
+        _generate_reference(pages / "collection", env)
         # Do not use the conf.py from antsibull-docs, because it downloads link inventories from other sites.
-        settings = {
-            "extensions": "sphinx_antsibull_ext",
-            "html_theme": "sphinx_ansible_theme",
-            "project": COLLECTION,
-            "html_title": COLLECTION,
-        }
-        options = [f"-D{name}={value}" for name, value in settings.items()]
-        _build_site(["sphinx-build", "-C", "-q", "-W", "--keep-going", *options], pages, env)
+        settings = {**SETTINGS, "html_title": f"{COLLECTION} {read_galaxy()['version']}"}
+        (pages / "conf.py").write_text("".join(f"{name} = {value!r}\n" for name, value in settings.items()))
+        _build_site(["sphinx-build", "-q", "-W", "--keep-going", "--doctree-dir=doctrees"], pages, env)
+    (OUTPUT / "index.html").write_text('<meta http-equiv="refresh" content="0; url=docs/README.html">\n')
     print(f"docs: open {(OUTPUT / 'index.html').relative_to(ROOT)} in a browser")
 
 

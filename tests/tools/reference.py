@@ -32,6 +32,7 @@ LIST = ROOT / "docs" / "reference" / "contents.md"
 DETECTION = ROOT / "docs" / "guides" / "host-detection.md"
 COVERAGE = ROOT / "docs" / "reference" / "host-detection-coverage.md"
 ALERTS = ROOT / "docs" / "reference" / "alerts.md"
+RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 MARKUP = re.compile(r"\b[CVOBIM]\(((?:[^()]|\([^()]*\))*)\)")
 
@@ -136,6 +137,12 @@ def alerts() -> str:
     return "\n".join(rows) + "\n"
 
 
+def runbooks() -> str:
+    """Return the list of the alert runbooks."""
+    titles = {page.read_text().splitlines()[0][2:]: page.name for page in RUNBOOKS.parent.glob("alerts/*.md")}
+    return "".join(f"- [{title}](alerts/{name})\n" for title, name in sorted(titles.items()))
+
+
 def thresholds() -> str:
     """Return the table of the defaults that an operator can override."""
     meanings = {case.alert: case.threshold for case in SITUATIONS}
@@ -143,6 +150,8 @@ def thresholds() -> str:
     for rule in read_rules():
         if "alert" in rule:
             match = THRESHOLD.search(rule["expr"])
+            if match and rule["alert"] not in meanings:
+                sys.exit(f"Cannot describe the threshold of {rule['alert']}: add it to tests/lab/situations.yml.")
             number = match[1].replace(" * 86400", "d").replace(" * 3600", "h").replace(" * 60", "m") if match else ""
             threshold = f"`{number}`: {meanings[rule['alert']]}" if match else ""
             rows.append(f"| `{rule['alert']}` | {rule['labels']['severity']} | {rule.get('for', '')} | {threshold} |")
@@ -151,14 +160,23 @@ def thresholds() -> str:
 
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
-    generators = {table.__name__: table for table in (modules, roles, rules, places, coverage, alerts, thresholds)}
+    generators = {
+        table.__name__: table for table in (modules, roles, rules, places, coverage, alerts, runbooks, thresholds)
+    }
     generators["options"] = lambda: options(path.parent.name)
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
 
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
-    files = [LIST, DETECTION, COVERAGE, ALERTS, *(path / "README.md" for path in sorted((ROOT / "roles").iterdir()))]
+    files = [
+        LIST,
+        DETECTION,
+        COVERAGE,
+        ALERTS,
+        RUNBOOKS,
+        *(path / "README.md" for path in sorted((ROOT / "roles").iterdir())),
+    ]
     outdated = [path for path in files if path.read_text() != regenerate(path)]
     for path in outdated:
         if arguments == ["--check"]:

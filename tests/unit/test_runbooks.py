@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -32,6 +33,23 @@ def test_relative_links_resolve(page: Path) -> None:
         target = (page.parent / name).resolve() if name else page
         assert target.exists(), link
         assert not anchor or anchor in find_anchors(target.read_text()), link
+
+
+def test_links_to_this_repository_resolve() -> None:
+    """Alerts, systemd units and error messages also link to the documentation."""
+    command = [
+        "git",
+        "grep",
+        "--untracked",
+        "-Ioh",
+        "-E",
+        r"docs/(guides|reference|runbooks)/[a-zA-Z/-]+\.md(#[a-z0-9_-]+)?",
+        "--",
+        ":!tests",
+    ]
+    for link in set(subprocess.check_output(command, cwd=ROOT, text=True).split()):
+        name, _separator, anchor = link.partition("#")
+        assert anchor in find_anchors((ROOT / name).read_text()) | {""}, link
 
 
 def test_examples_use_no_variable_that_the_implicit_localhost_lacks() -> None:
