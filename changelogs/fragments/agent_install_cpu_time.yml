@@ -1,3 +1,0 @@
----
-minor_changes:
-  - agent_install - use less CPU time to find the source files of the agent.

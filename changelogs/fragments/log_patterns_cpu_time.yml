@@ -1,3 +1,0 @@
----
-trivial:
-  - Translate each redaction pattern of the log pipeline to Lua only once per process.
