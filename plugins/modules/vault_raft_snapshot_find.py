@@ -63,7 +63,7 @@ store:
   returned: success
   type: str
   sample: /var/backups/vault
-unreachable:
+unreachable_stores:
   description: Always empty. It exists for compatibility with M(custodes.security_dr.vault_snapshot_fetch).
   returned: success
   type: list

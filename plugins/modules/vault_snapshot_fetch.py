@@ -118,7 +118,7 @@ rejected:
   type: list
   elements: dict
   sample: [{name: prod-20261124T020000Z.snap, store: "s3://example-vault-snapshots/prod", problem: it was truncated}]
-unreachable:
+unreachable_stores:
   description: Stores that could not be read, each with C(store) and C(problem).
   returned: success
   type: list
@@ -214,6 +214,8 @@ def main() -> None:
             module.check_mode,
             options["seal_type"],
         )
+        for store in fetched.unreachable:
+            module.warn(f"Skipped a store, which may have a newer snapshot. {store['problem']}")
         for warning in fetched.warnings:
             module.warn(warning)
         return fetched.to_dict()

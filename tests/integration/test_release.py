@@ -23,6 +23,15 @@ from tools import dist
 from tools.checkout import ROOT, create_venv, files
 from tools.public_api import read_api
 
+LOST_STORE = {
+    "type": "s3",
+    "bucket": "lost",
+    "endpoint_url": "https://127.0.0.1:1",
+    "retries": 0,
+    "access_key": "lost-id",
+    "secret_key": "lost-key",
+}
+
 
 @pytest.fixture(scope="module")
 def artifact(tmp_path_factory: pytest.TempPathFactory) -> Path:
@@ -68,7 +77,9 @@ def test_another_user_recovers_with_the_installed_collection(artifact: Path, lab
     variables = {
         "vault_recovery_nodes": origin.cluster.addresses,
         "vault_recovery_ca_cert": "ca.pem",
-        "vault_recovery_snapshot": "snapshots/",
+        "vault_recovery_snapshot": "latest",
+        "vault_recovery_store": {"type": "filesystem", "path": str(kit / "snapshots")},
+        "vault_recovery_other_stores": [LOST_STORE],
         "vault_recovery_auth": {"auth_method": "approle", "role_id": login.role_id, "secret_id": login.secret_id},
         "vault_recovery_canaries": [origin.seed.canary],
     }
@@ -106,6 +117,7 @@ def test_another_user_recovers_with_the_installed_collection(artifact: Path, lab
     assert secret["data"]["data"] == origin.seed.value
     assert f"task path: {home}/.ansible/collections/" in run.stdout
     assert f"{ROOT}/" not in run.stdout
+    assert "Skipped a store" in run.stderr
     assert login.secret_id not in run.stdout + run.stderr
     (record,) = kit.glob("vault-recovery/recovery-*.json")
     assert record.stat().st_uid == user.pw_uid

@@ -176,6 +176,8 @@ def test_module_documents_its_name_and_return_values(module: Path) -> None:
     assert load_yaml_constant(module, "DOCUMENTATION")["module"] == module.stem
     return_values = load_yaml_constant(module, "RETURN")
     assert return_values
+    # Ansible would take these keys as the state of the task or of the host.
+    assert not set(return_values) & {"unreachable", "failed", "skipped", "finished", "results", "attempts", "retries"}
     for name, value in return_values.items():
         assert {"description", "returned", "type"} <= set(value), name
         assert "sample" in value or "contains" in value, f"{name} has no sample"

@@ -92,7 +92,7 @@ class FetchResult:
             "restore_test": self.restore_test,
             "store_clock_offset": getattr(self.copy.store, "clock_offset", None),
             "rejected": self.rejected,
-            "unreachable": self.unreachable,
+            "unreachable_stores": self.unreachable,
             **{name: facts[name] for name in ("size", "state_size", "sha256", "index", "term", "key_counts") if facts},
         }
 
