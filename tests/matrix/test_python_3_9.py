@@ -53,9 +53,10 @@ def test_host_detection_reports_an_intruder(hosts: Hosts) -> None:
         assert PYTHON in host.run("head -n 1 /usr/local/bin/custodes")
         assert host.list_alerts() == []
         host.run("""
-            install /bin/sleep /opt/xmrig; systemd-run --service-type=exec /opt/xmrig 600
+            install /bin/sleep /var/tmp/xmrig; systemd-run --service-type=exec /var/tmp/xmrig 600
             echo '* * * * * root true' > /etc/cron.d/backdoor; echo >> /usr/bin/who
             custodes detect --sweep || [ $? = 1 ]
         """)
-        assert {alert[0] for alert in host.list_alerts()} == {"process.miner_name", "schedule.cron", "file.modified"}
+        expected = {"process.miner_name", "process.temporary_executable", "schedule.cron", "file.modified"}
+        assert {alert[0] for alert in host.list_alerts()} == expected
         assert "xmrig" in host.run(f"curl -s {lab.receiver.http}/control/pager")

@@ -19,7 +19,7 @@ import sys
 import tarfile
 import tempfile
 from collections.abc import Callable
-from datetime import UTC, datetime
+from datetime import datetime, timezone
 from pathlib import Path
 
 import yaml
@@ -34,7 +34,7 @@ def read_release_time() -> datetime:
     releases = yaml.safe_load((ROOT / "changelogs" / "changelog.yaml").read_text())["releases"]
     if (version := read_galaxy()["version"]) not in releases:
         sys.exit(f"Cannot build {version}: the changelog has no such release. Run `make release`.")
-    return datetime.fromisoformat(releases[version]["release_date"]).replace(tzinfo=UTC)
+    return datetime.fromisoformat(releases[version]["release_date"]).replace(tzinfo=timezone.utc)
 
 
 def normalize(source: Path, target: Path) -> None:

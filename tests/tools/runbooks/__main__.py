@@ -11,7 +11,7 @@ import os
 import subprocess
 import sys
 import tempfile
-from datetime import UTC, datetime
+from datetime import datetime, timezone
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError, new_file
@@ -66,7 +66,7 @@ def main(arguments: list[str]) -> int:
     try:
         addresses = read_addresses([*(f"--inventory={path}" for path in options.inventory or ["localhost,"]), *others])
         print(f"runbooks: rendering {len(book.PAGES)} runbooks and guides (about a minute)", flush=True)
-        pdf = render_pdf(book.render(addresses, f"{datetime.now(UTC):%Y-%m-%d}", options.paper))
+        pdf = render_pdf(book.render(addresses, f"{datetime.now(timezone.utc):%Y-%m-%d}", options.paper))
         options.output.parent.mkdir(exist_ok=True)
         with new_file(options.output.absolute()) as file:
             file.write(pdf)
