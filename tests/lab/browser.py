@@ -20,23 +20,18 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
+from .debian import install_programs
 from .processes import LabError
 
 NAMES = ("chromium", "chromium-browser", "google-chrome")
-INSTALL = "apt-get install --yes --no-install-recommends chromium"
 
 
 def chromium() -> str:
-    """Return the path of Chromium. As root, install it from Debian if it is missing. Raises LabError."""
+    """Return the command of Chromium. As root, install it from Debian if it is missing. Raises LabError."""
     path = next(filter(None, map(shutil.which, NAMES)), None)
-    if path is None and os.geteuid() == 0 and shutil.which("apt-get"):
-        environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-        for command in ("apt-get update -qq", INSTALL):
-            subprocess.run(command.split(), env=environment, capture_output=True, check=False, timeout=600)
-        path = shutil.which("chromium")
     if path is None:
-        raise LabError(f"Cannot find Chromium. On Debian or Ubuntu, run as root: {INSTALL}")
-    return path
+        install_programs({"chromium": "chromium"}, "The browser tests")
+    return path or "chromium"
 
 
 class Browser:
