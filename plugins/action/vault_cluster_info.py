@@ -22,7 +22,7 @@ from typing import Any
 from ansible.plugins.action import normal
 from ansible.release import __version__ as ansible_version
 
-# This plugin uses private methods, which changed in 2.21. Speed must not put a recovery at risk with a later release.
+# This plugin uses private methods, which fail on 2.22. It runs only on the releases that it was tested with.
 if ansible_version.startswith(("2.19.", "2.20.")):
     from ansible.module_utils.testing import patch_module_args
 else:
