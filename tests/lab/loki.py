@@ -1,25 +1,39 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A real Loki that runs as a single process."""
+"""The log store of the lab: a simulation of Loki, or the user's own Loki if ``LOKI_BIN`` names it."""
 
 from __future__ import annotations
 
 import json
+import os
+import sys
 from pathlib import Path
 from typing import Any
 
 import requests
 
-from .binaries import loki_binary
 from .pki import Authority
 from .processes import LabError, Server, free_port
 
 STATES = ("up", "hung", "down")
+SIMULATION = Path(__file__).with_name("simulated_loki.py")
+
+
+def real_loki() -> Path | None:
+    """Return the program that ``LOKI_BIN`` names, or None if the lab runs the simulation."""
+    value = os.environ.get("LOKI_BIN")
+    return Path(value).expanduser().absolute() if value else None
+
+
+def loki_description() -> str:
+    """Return what the lab runs as Loki, for output."""
+    program = real_loki()
+    return f"Loki ({program})" if program else "simulated Loki"
 
 
 class Loki(Server):
-    """One Loki, by default on loopback.
+    """One simulated or real Loki, by default on loopback.
 
     Args:
         directory: directory for its data, configuration and log.
@@ -28,24 +42,24 @@ class Loki(Server):
     """
 
     def __init__(self, directory: Path, address: str = "127.0.0.1", authority: Authority | None = None) -> None:
-        self.port, grpc_port = free_port(), free_port()
+        self.port = free_port()
         self.address = address
         self.url = f"{'https' if authority else 'http'}://{address}:{self.port}"
         self._verify = str(authority.ca_file) if authority else False
-        self._config_file = directory / "loki.json"
-        self._config = loki_config(directory / "data", address, self.port, grpc_port)
-        if authority:
-            cert_file, key_file = authority.issue("loki", [address, "localhost"])
-            self._config["server"]["http_tls_config"] = {"cert_file": str(cert_file), "key_file": str(key_file)}
-        command = [str(loki_binary()), f"-config.file={self._config_file}"]
+        tls = [str(file) for file in authority.issue("loki", [address, "localhost"])] if authority else []
+        if program := real_loki():
+            config = loki_config(directory / "data", address, self.port, free_port())
+            if tls:
+                config["server"]["http_tls_config"] = {"cert_file": tls[0], "key_file": tls[1]}
+            directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+            # JSON is YAML.
+            (directory / "loki.json").write_text(json.dumps(config, indent=2))
+            command = [str(program), f"-config.file={directory / 'loki.json'}"]
+        else:
+            # With -I, the modules next to the script cannot hide those of the standard library.
+            command = [sys.executable, "-I", str(SIMULATION), "--address", address, "--port", str(self.port)]
+            command += ["--data", str(directory / "data"), *(["--cert", tls[0], "--key", tls[1]] if tls else [])]
         super().__init__("loki", command, directory, ready=self.ready)
-
-    def launch(self) -> None:
-        """Write the configuration, then start the server."""
-        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        # JSON is YAML.
-        self._config_file.write_text(json.dumps(self._config, indent=2))
-        super().launch()
 
     def ready(self) -> bool:
         """Return whether ``/ready`` answers 200."""
@@ -70,7 +84,7 @@ class Loki(Server):
 
 
 def loki_config(data: Path, address: str, port: int, grpc_port: int) -> dict[str, Any]:
-    """Return a configuration with plain HTTP. Source: Loki's documentation, "Configuration parameters"."""
+    """Return a real Loki's configuration, without TLS. Source: Loki's documentation, "Configuration parameters"."""
     schema = {
         "from": "2024-01-01",
         "store": "tsdb",
