@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`make drill`: run playbooks/dr_drill.yml with all six parts on real servers, and show its report."""
+"""`make drill`: run playbooks/dr_drill.yml with all six parts on loopback, and show its report."""
 
 from __future__ import annotations
 
@@ -15,8 +15,9 @@ import webbrowser
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.charts import duration
 from lab import Lab, LabError
-from lab.binaries import loki_binary, server
+from lab.binaries import server
 from lab.drill import DrillLab
+from lab.loki import loki_description
 from lab.playbook import ROOT
 from lab.progress import Progress, table
 
@@ -27,7 +28,7 @@ PARTS = 4
 
 def drill(lab: Lab, progress: Progress) -> None:
     """Run the drill from the start of its servers to the report."""
-    progress.part("Start a site: Vault and an empty one for drills, a CA, two Loki and two Prometheus servers, TLS")
+    progress.part("Start a site: Vault and an empty one for drills, a CA, two log stores, two Prometheus servers, TLS")
     with progress.task("Start the servers and make a snapshot"):
         site = DrillLab(lab)
     try:
@@ -70,7 +71,9 @@ def main(arguments: list[str]) -> int:
     try:
         vault_server = server(progress=progress.note)
         progress.line(f"This drill runs {vault_server.description}")
-        progress.line(f"It stores logs in Loki: {loki_binary(progress=progress.note)}")
+        progress.line(
+            f"Both log stores are {loki_description()}. To use your own Loki: make drill LOKI_BIN=/path/to/loki"
+        )
         progress.line(
             "Another server: make drill VAULT_BIN=/path/to/vault-or-bao. All of Ansible's output: make drill V=1."
         )

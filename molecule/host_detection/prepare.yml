@@ -4,6 +4,11 @@
   gather_facts: false
   become: true
   tasks:
+    - name: Report which log store the scenario uses
+      ansible.builtin.debug:
+        msg: The log store is {{ lookup('ansible.builtin.env', 'LOKI_BIN') or 'a simulated Loki' }}.
+      run_once: true  # noqa: run-once[task]
+
     - name: Install the CA certificate of the log store and the webhooks, and a cron job that the intruder deletes later
       ansible.builtin.raw: |
         set -e

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test playbooks/dr_drill.yml with real servers: all six drill parts, and failures of individual parts."""
+"""Test playbooks/dr_drill.yml with real servers and simulated Loki: all six parts, and failures of single parts."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the servers for the tests of host detection: a real Loki, and webhooks with configurable answers."""
+"""Test the servers for the tests of host detection: a simulated Loki, and webhooks with configurable answers."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The modules log_marker and log_marker_info, with two real Loki instances, a file, and simulated responses."""
+"""The modules log_marker and log_marker_info, with two simulated Loki instances, a file, and fixed responses."""
 
 from __future__ import annotations
 

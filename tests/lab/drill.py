@@ -4,9 +4,9 @@
 """A site on loopback for playbooks/dr_drill.yml, with all services that the drill stops or uses.
 
 The site has a snapshot of a stopped Vault server, an empty DR cluster, and a Vault server as the CA. Fluent Bit, or a
-replacement if it is not installed, sends logs to two Loki servers. Two Prometheus servers monitor each other and send
-alerts to Alertmanager and a webhook. The site also has a TLS server. Host detection runs on this machine and needs
-root.
+replacement if it is not installed, sends logs to two simulated Loki servers. Two Prometheus servers monitor each other
+and send alerts to Alertmanager and a webhook. The site also has a TLS server. Host detection runs on this machine and
+needs root.
 """
 
 from __future__ import annotations

@@ -87,7 +87,7 @@ class Lab:
 
     @cached_property
     def loki(self) -> Loki:
-        """Loki with TLS, started on first use."""
+        """The simulated Loki with TLS, started on first use."""
         loki = Loki(self.directory / "loki", self.address, self.authority)
         self._stops.append(loki.stop)
         loki.start()

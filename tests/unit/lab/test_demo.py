@@ -29,7 +29,6 @@ def program(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.
     monkeypatch.setattr(module, "OUTPUT", tmp_path / "build")
     monkeypatch.setattr(module, page_attribute, tmp_path / "build" / getattr(module, page_attribute).name)
     monkeypatch.setattr(module, "server", lambda **_options: OLD_SERVER)
-    monkeypatch.setattr(drill, "loki_binary", lambda **_options: Path("/opt/loki"))
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     monkeypatch.delenv("LAB_KEEP", raising=False)
     page = getattr(module, page_attribute)
@@ -86,3 +85,13 @@ def test_removes_the_old_page_if_the_failed_run_has_none(
     assert "open it in a browser" not in captured.err
     (log_directory,) = program.page.parents[1].glob("custodes-lab-*")
     assert f"The servers' logs are in {log_directory}." in captured.err
+
+
+@pytest.mark.parametrize("program", [drill], indirect=True)
+@pytest.mark.parametrize("loki_bin", ["", "/opt/loki"])
+def test_the_drill_says_whether_loki_is_simulated(program, loki_bin, monkeypatch, capsys):
+    fail_playbook(program, monkeypatch, "")
+    monkeypatch.setenv("LOKI_BIN", loki_bin)
+    drill.main([])
+    output = capsys.readouterr().out
+    assert ("simulated" in output, "/opt/loki" in output) == (not loki_bin, bool(loki_bin))
