@@ -9,8 +9,8 @@
 #
 # If a host is unreachable, the playbook fails before any step that would break that host's TLS connections. If a run is
 # interrupted, run the same command again to resume. --check changes nothing.
-# The options are in roles/ca_rotation/meta/argument_specs.yml; docs/guides/certificate-authorities.md describes the inventory.
-# For a rotation without hosts, see docs/guides/cert-manager.md.
+# The options are in roles/ca_rotation/meta/argument_specs.yml; docs/guides/pki.md describes the inventory.
+# For a rotation without hosts, see docs/guides/pki.md#kubernetes.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

@@ -86,7 +86,7 @@ def prepare(app: App, server: TlsServer, role: str, playbook: str) -> Playbook:
     (directory / "pod.json").write_text(json.dumps(pod))
     reload = {"name": "Recreate the pod", "ansible.builtin.shell": {"cmd": RELOAD, "chdir": str(directory)}}
     (directory / "reload.json").write_text(json.dumps([reload]))
-    guide = (ROOT / "docs/guides/cert-manager.md").read_text()
+    guide = (ROOT / "docs/guides/pki.md").read_text()
     variables = {
         **yaml.safe_load(re.findall(r"```yaml\n(# rotation.yml.*?)```", guide, re.DOTALL)[0]),
         **{f"ca_rotation_{name}": name for name in ("old", "new")},

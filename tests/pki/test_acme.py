@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -27,12 +26,11 @@ from lab.playbook import Finished, Playbook
 from lab.processes import free_port
 from lab.step_ca import PROVISIONER, StepCaServer, create_authority
 
-GUIDE = Path(__file__).parents[2] / "docs/guides/certificate-authorities.md"
+EXAMPLES = Path(__file__).parents[2] / "docs/examples/step-ca"
 
 
 def read_task_file(name: str) -> str:
-    (text,) = re.findall(rf"```yaml\n# {re.escape(name)}\n(.+?)```", GUIDE.read_text(), re.DOTALL)
-    return str(text)
+    return (EXAMPLES / name).read_text()
 
 
 class AcmeSite:

@@ -5,7 +5,7 @@ argument_specs:
     description:
       - Adds root certificates to the system trust store, Java keystores, application CA bundles, services, container runtimes and a ConfigMap.
         Removes a root only if an endpoint scan shows that no server needs it.
-      - Rolls back all changes on a host if any change fails. See docs/guides/trust-store.md for examples.
+      - Rolls back all changes on a host if any change fails. See docs/guides/pki.md for examples.
     options:
       trust_store_roots:
         description: Root certificates. A root that is removed from this list stays trusted. To remove it from the host,
