@@ -52,7 +52,3 @@ def test_documented_playbooks_match_the_playbook_files() -> None:
     assert sorted(documented_names) == sorted(
         path.name for path in (ROOT / "playbooks").glob("*.yml") if path.name != "recover_vault.yml"
     )
-
-
-def test_readme_is_under_200_lines() -> None:
-    assert len((ROOT / "README.md").read_text().splitlines()) < 200

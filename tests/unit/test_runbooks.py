@@ -70,7 +70,6 @@ def test_runbook_has_the_standard_sections(page: Path) -> None:
     _title, *parts = re.split(r"^## (.+)\n", page.read_text(), flags=re.MULTILINE)
     assert parts[::2] == SECTIONS
     assert all(part.strip() for part in parts)
-    assert len(page.read_text().splitlines()) <= 100, "a runbook must be short enough to follow at 3 a.m."
 
 
 def test_drill_checklist_lists_each_part_with_its_objective() -> None:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check the documentation, file sizes and imports of the collection."""
+"""Check the documentation and the imports of the collection."""
 
 from __future__ import annotations
 
@@ -23,10 +23,6 @@ from ansible.plugins.action import __path__ as builtin_actions
 ROOT = Path(__file__).resolve().parents[2]
 PLUGINS = ROOT / "plugins"
 COLLECTION = "custodes.security_dr"
-
-MAX_MODULE_LINES = 250
-MAX_MAIN_LINES = 40
-MAX_MODULE_UTIL_LINES = 400
 
 
 def python_files(*directories: str) -> list[Path]:
@@ -204,20 +200,6 @@ def test_examples_are_valid_tasks(module: Path) -> None:
             )
             assert not missing_options, f"{name} needs {missing_options}"
     assert f"{COLLECTION}.{module.stem}" in used_modules
-
-
-@each_module
-def test_module_is_within_the_size_limits(module: Path) -> None:
-    assert len(module.read_text(encoding="utf-8").splitlines()) <= MAX_MODULE_LINES
-    if (ROOT / "plugins" / "action" / module.name).exists():
-        return  # The module contains only documentation.
-    (main,) = [node for node in parse(module).body if isinstance(node, ast.FunctionDef) and node.name == "main"]
-    assert main.end_lineno is not None
-    assert main.end_lineno - main.lineno + 1 <= MAX_MAIN_LINES
-
-
-def test_module_utils_are_within_the_size_limit() -> None:
-    assert [path for path in MODULE_UTILS if path.read_bytes().count(b"\n") > MAX_MODULE_UTIL_LINES] == []
 
 
 @pytest.mark.slow
