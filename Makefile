@@ -16,11 +16,14 @@ help: ## this list
 demo: setup ## back up a real cluster, lose all of it, and recover it, on loopback (V=1: all of Ansible's output)
 	@$(PYTHON) -m demo $(VERBOSE)
 
-drill: setup ## run the quarterly drill on loopback and write its report (the first run builds Loki: 3 to 5 minutes; V=1: all output)
+drill: setup ## run the quarterly drill on loopback and write its report, with a simulated Loki (V=1: all output)
 	@$(PYTHON) -m drill $(VERBOSE)
 
 test: setup ## unit, lint, sanity, docs, integration and molecule, side by side, with a table at the end
 	@$(LAYERS)
+
+test-all: setup ## make test, then the layers that build Go programs or need npm or Maven: integration-extra, pki and logs
+	@$(LAYERS) --all
 
 unit: setup ## the quick loop: no real servers, half a minute
 	@$(LAYERS) --parallel unit-1 unit-2
@@ -28,17 +31,17 @@ unit: setup ## the quick loop: no real servers, half a minute
 unit-all: setup ## also the slow unit tests: Hypothesis, real timeouts, and those that try every kill point, race or byte
 	@$(LAYERS) unit-all
 
-lint: setup ## ruff, mypy --strict, ansible-lint (production), promtool, generated tables, the artefact as Galaxy checks it
+lint: setup ## ruff, mypy --strict on plugins/, ansible-lint (production), promtool, generated tables, the artefact as Galaxy checks it
 	@$(LAYERS) lint
 
 sanity: setup ## ansible-test sanity, zero ignores; it also checks the changelog fragments
 	@$(LAYERS) sanity
 
-integration: setup ## real servers on loopback (the first run builds Loki, step-ca, Alertmanager and Vault: 8 to 16 minutes)
-	@$(LAYERS) openbao loki step-ca alertmanager integration drills vault integration-vault
+integration: setup ## real servers on loopback; Loki and the clouds are simulated
+	@$(LAYERS) integration drills integration-vault
 
 molecule: setup ## roles and playbooks on hosts with systemd: containers of this machine, which takes root or sudo
-	@$(LAYERS) loki molecule molecule-alerts vault molecule-vault
+	@$(LAYERS) molecule molecule-alerts molecule-vault
 
 pki: setup ## rotations with real SPIRE, ACME and Kubernetes, and trust stores with real clients (the first run builds SPIRE)
 	@$(LAYERS) pki
@@ -49,17 +52,17 @@ month: setup ## host detection during a month of ordinary administration (downlo
 kubernetes: setup ## recoveries, faults and manifests on a real Kubernetes node, which takes root and micromamba
 	@$(LAYERS) kubernetes
 
-logs: setup ## the log pipeline with real Loki, OpenSearch, Elasticsearch and S3, and the Fluent Bit in FLUENT_BIT_BIN or on PATH
-	@$(LAYERS) loki logs
+logs: setup ## the log pipeline with real OpenSearch, Elasticsearch and S3, a simulated Loki, and the Fluent Bit in FLUENT_BIT_BIN or on PATH
+	@$(LAYERS) logs
 
-compat: setup ## backup, recovery and upgrades on four versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
+compat: setup ## backup, recovery and upgrades on five versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m compat $(ONLY)
 
 matrix: setup ## other controllers and hosts: ansible-core 2.19 to 2.22, Debian 13, Python 3.9, arm64 (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m matrix $(ONLY)
 
 bench: setup ## side by side with what a user would do without us (needs Vault as well)
-	@$(LAYERS) vault bench
+	@$(LAYERS) bench
 
 docs: setup ## the HTML site with runbooks, guides, reference and search, in build/docs
 	@$(PYTHON) -m tools.docs
@@ -98,4 +101,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test unit unit-all lint sanity integration molecule pki month kubernetes logs compat matrix bench docs runbooks pictures dist release format setup lock clean
+.PHONY: help demo drill test test-all unit unit-all lint sanity integration molecule pki month kubernetes logs compat matrix bench docs runbooks pictures dist release format setup lock clean

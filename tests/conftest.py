@@ -75,7 +75,21 @@ botocore.session.create_loader = functools.cache(botocore.session.create_loader)
 # Each session also translates the same hundreds of event names again. With this, all sessions share one cache.
 botocore.hooks.EventAliaser._alias_event_name = botocore.hooks.EventAliaser(None)._alias_event_name
 # The C parser is ten times as fast.
-yaml.SafeLoader = yaml.CSafeLoader  # type: ignore[assignment,misc]
+yaml.SafeLoader = yaml.CSafeLoader
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_setup():
+    """Skip a test by name if this machine cannot get its server."""
+    from lab.processes import UnavailableError
+
+    try:
+        return (yield)
+    except UnavailableError as error:
+        pytest.skip(str(error))
+
+
+pytest_runtest_call = pytest_runtest_setup
 
 
 def pytest_sessionstart() -> None:

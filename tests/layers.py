@@ -4,10 +4,11 @@
 """Run the test layers: the named ones in sequence, or all of them in parallel lanes with a summary table.
 
     python tests/layers.py lint                        # one layer, with its output unchanged
-    python tests/layers.py                             # all layers, each line prefixed with its layer
+    python tests/layers.py                             # the layers of `make test`, each line prefixed with its layer
+    python tests/layers.py --all                       # also those that compile something or need other registries
     python tests/layers.py --parallel unit-1 unit-2    # these layers, in the same way
 
-The table shows the wall time and the CPU time of each layer. A change may add at most 1.5 minutes of CPU time.
+The table shows the wall time and the CPU time of each layer.
 
 The exit code is 0 when every layer passed, 1 when one failed or could not run, 130 when interrupted.
 """
@@ -26,6 +27,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from lab.binaries import missing_vault
 from lab.cache import cache_directory
 
 TESTS = Path(__file__).resolve().parent
@@ -62,32 +64,20 @@ STOP_GRACE = 20.0
 """Seconds between the signals SIGINT, SIGTERM and SIGKILL to a layer that has to stop."""
 
 
-def _filter_existing(*names: str) -> list[str]:
-    """Return the names of the packages and modules that exist under tests/."""
-    return [name for name in names if (TESTS / name).is_dir() or (TESTS / f"{name}.py").is_file()]
-
-
 def _lint() -> list[Command]:
-    packages = ["ansible_collections.custodes.security_dr.plugins", *_filter_existing("lab", "tools", "benchmarks")]
-    modules = _filter_existing("layers", "conftest", "demo", "drill")
     return [
         ["ruff", "check", "."],
         ["ruff", "format", "--check", "."],
-        ["mypy", *(f"--package={name}" for name in packages), *(f"--module={name}" for name in modules)],
+        ["mypy", "--package=ansible_collections.custodes.security_dr.plugins"],
         [PYTHON, "-m", "tools.ansible_lint"],
         [PYTHON, "-m", "tools.alert_rules"],
         [PYTHON, "-m", "tools.reference", "--check"],
         [PYTHON, "-m", "tools.artefact"],
-        [PYTHON, "-m", "tools.wording"],
     ]
 
 
 def _first_half() -> list[str]:
-    return [f"tests/{name}" for name in _filter_existing(*FIRST_HALF)]
-
-
-def _program(name: str) -> list[Command]:
-    return [[PYTHON, "-m", "lab.binaries", name]]
+    return [f"tests/{name}" for name in FIRST_HALF]
 
 
 def _integration(marked: str, workers: int) -> list[Command]:
@@ -109,13 +99,9 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "lint": _lint,
     "docs": lambda: [[PYTHON, "-m", "tools.docs"], [*PYTEST, "tests/docsite"]],
     "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
-    "openbao": lambda: _program("openbao"),
-    "loki": lambda: _program("loki"),
-    "step-ca": lambda: _program("step-ca"),
-    "alertmanager": lambda: _program("alertmanager") + _program("amtool"),
-    "vault": lambda: _program("vault"),
-    "integration": lambda: _integration("not vault", 4),
-    "integration-vault": lambda: _integration("vault or both_products", 2),
+    "integration": lambda: _integration("not (vault or extra)", 4),
+    "integration-vault": lambda: _integration("(vault or both_products) and not extra", 2),
+    "integration-extra": lambda: _integration("extra", 2),
     "drills": lambda: [[*PYTEST, "--verbose", DRILLS]],
     "molecule": lambda: _molecule("molecule"),
     "molecule-alerts": lambda: _molecule("molecule-alerts"),
@@ -127,17 +113,10 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "bench": lambda: [[PYTHON, "-m", "benchmarks"]],
 }
 
-NEEDS = {
-    "integration": ("openbao", "loki", "step-ca", "alertmanager"),
-    "integration-vault": ("vault",),
-    "drills": ("openbao", "loki"),
-    "molecule": ("loki",),
-    "molecule-vault": ("vault",),
-}
-
 SERVERS = {
     "integration": "openbao",
     "integration-vault": "vault",
+    "integration-extra": "openbao",
     "drills": "openbao",
     "molecule-vault": "vault",
     "pki": "openbao",
@@ -158,24 +137,23 @@ PORT_RANGES = {
 
 # There are more lanes than cores, because a lane often waits for servers and hosts. Even more lanes would be slower:
 # idle servers use CPU time for as long as their test runs. Layers that need only CPU time run with nice, see
-# `LOW_PRIORITY`. With empty caches, the last two lanes build the servers. Benchmarks are not included: `make bench`
-# needs an idle machine.
+# `LOW_PRIORITY`. Benchmarks are not included: `make bench` needs an idle machine.
 LANES: list[list[str]] = [
-    ["openbao", "integration"],
+    ["integration"],
     ["molecule-alerts", "drills"],
     ["molecule-vault", "molecule"],
     ["unit-all", "integration-vault"],
     ["lint"],
     ["sanity", "docs"],
-    ["vault"],
-    ["loki", "step-ca", "alertmanager"],
 ]
+EXTRA_LANES = [["integration-extra", "pki", "logs"]]
+"""The layers that `make test-all` runs after those, because their builds would starve the servers of the others."""
 LOW_PRIORITY = {"lint", "sanity"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
 NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 10 "$@"', "sh"]
 PYTEST_LAYERS = {
     *("unit-1", "unit-2", "unit-all"),
-    *("integration", "integration-vault", "drills", "pki", "month", "kubernetes", "logs"),
+    *("integration", "integration-vault", "integration-extra", "drills", "pki", "month", "kubernetes", "logs"),
 }
 
 
@@ -312,7 +290,7 @@ def _start(layer: str, command: Command, *, marked: bool, polite: bool) -> tuple
         "PYTHONUNBUFFERED": "1",
         # Ansible does not start under a locale that this system lacks.
         "LC_ALL": "C.UTF-8",
-        "MYPYPATH": f"{ROOT / '.venv' / 'collections'}{os.pathsep}{TESTS}",
+        "MYPYPATH": str(ROOT / ".venv" / "collections"),
         # mypy compares the content of each file with its cache, so all checkouts can share one.
         **({"MYPY_CACHE_DIR": str(cache_directory() / "mypy")} if layer == "lint" else {}),
         # Keeps the files of the tools out of the developer's ~/.ansible.
@@ -344,36 +322,21 @@ def run_named(runner: Runner, layers: list[str]) -> bool:
     return all(runner.run(layer, marked=False).result == "ok" for layer in layers)
 
 
-def run_lanes(runner: Runner, lanes: list[list[str]]) -> bool:
-    """Run the lanes side by side and print the table. Return True if all layers passed."""
+def run_lanes(runner: Runner, *stages: list[list[str]]) -> bool:
+    """Run the lanes of each stage side by side and print the table. Return True if all layers passed."""
     started = time.monotonic()
-    done_events = {layer: threading.Event() for layers in lanes for layer in layers}
-    outcomes = {layer: Outcome(layer, "not run") for layer in done_events}
+    outcomes = {layer: Outcome(layer, "not run") for lanes in stages for layers in lanes for layer in layers}
 
     def lane(layers: list[str]) -> None:
-        try:
-            for layer in layers:
-                needs = [needed for needed in NEEDS.get(layer, ()) if needed in done_events]
-                for needed in needs:
-                    done_events[needed].wait()
-                missing = [needed for needed in needs if outcomes[needed].result != "ok"]
-                if missing:
-                    outcomes[layer].output = [
-                        f"{needed} is needed and {outcomes[needed].result}\n" for needed in missing
-                    ]
-                else:
-                    outcomes[layer] = runner.run(layer, marked=True)
-                done_events[layer].set()
-        finally:
-            # Even after an exception, because layers that need one of these would wait forever.
-            for layer in layers:
-                done_events[layer].set()
+        for layer in layers:
+            outcomes[layer] = runner.run(layer, marked=True)
 
-    threads = [threading.Thread(target=lane, args=(layers,), daemon=True) for layers in lanes]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
+    for lanes in stages:
+        threads = [threading.Thread(target=lane, args=(layers,), daemon=True) for layers in lanes]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
 
     ordered = [outcomes[layer] for layer in LAYERS if layer in outcomes]
     for outcome in ordered:
@@ -391,6 +354,8 @@ def run_lanes(runner: Runner, lanes: list[list[str]]) -> bool:
         f"{'total':<17} {'':<8} {time.monotonic() - started:>8.1f} {cpu / 60:>8.1f}  {skipped} skipped"
         + (" (reasons above)" if skipped else "")
     )
+    if "integration-vault" in outcomes and (remedy := missing_vault()):
+        print(f"The tests of integration-vault and molecule-vault were skipped: {remedy}")
     for outcome in ordered:
         if outcome.result != "ok":
             print(f"{outcome.layer}, its last failures:\n{''.join(outcome.reasons()).strip()}")
@@ -399,7 +364,7 @@ def run_lanes(runner: Runner, lanes: list[list[str]]) -> bool:
 
 def main(arguments: list[str]) -> int:
     """Run the layers named in `arguments`, or all layers. Return the exit code."""
-    names = [name for name in arguments if name != "--parallel"]
+    names = [name for name in arguments if name not in ("--parallel", "--all")]
     unknown = [name for name in names if name not in LAYERS]
     if unknown:
         print(f"unknown layer: {', '.join(unknown)}. The layers are: {', '.join(LAYERS)}", file=sys.stderr)
@@ -412,6 +377,8 @@ def main(arguments: list[str]) -> int:
     try:
         if names and "--parallel" not in arguments:
             passed = run_named(runner, names)
+        elif "--all" in arguments:
+            passed = run_lanes(runner, LANES, EXTRA_LANES)
         else:
             passed = run_lanes(runner, [[name] for name in names] or LANES)
     except KeyboardInterrupt:

@@ -18,17 +18,18 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
-        command: [test, demo]
+        command: ${{ fromJSON(github.event_name == 'schedule' && '["test-all", "demo"]' || '["test", "demo"]') }}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065  # v5.6.0
         with:
           python-version: "3.12"
       - uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff  # v5.6.0
+        if: matrix.command == 'test-all'
         with:
           go-version: stable
           cache-dependency-path: tests/lab/servers/*/go.sum
@@ -38,6 +39,10 @@ jobs:
           key: lab-${{ runner.os }}-${{ hashFiles('tests/lab/servers/**', 'tests/lab/hosts.py') }}
       # podman and runc are preinstalled.
       - run: sudo apt-get update -qq && sudo apt-get install --yes -qq debootstrap debian-archive-keyring pango1.0-tools fonts-dejavu-core fonts-liberation libharfbuzz-subset0
+      # The lab downloads Vault and OpenSearch with micromamba.
+      - run: |
+          conda create --yes --quiet --override-channels --channel conda-forge --prefix "$RUNNER_TEMP/micromamba" micromamba
+          echo "$RUNNER_TEMP/micromamba/bin" >>"$GITHUB_PATH"
       - run: make ${{ matrix.command }}
 
   # The job above tests the oldest supported ansible-core (from the lock file) with a mid-range Python version.

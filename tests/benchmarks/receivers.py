@@ -46,7 +46,6 @@ CASES = {
     "mail": "a mail server never responds",
     "cluster": "a webhook never responds to a cluster of two",
 }
-VERSIONS = {"Debian's Alertmanager": False, "current Alertmanager": True}
 
 
 def trickle(server: socket.socket) -> None:
@@ -85,12 +84,12 @@ def build_config(case: str, hanging: str, hook: str) -> dict[str, Any]:
     return build_alertmanager_config(options, Secrets({}, ""))
 
 
-def start(stack: ExitStack, rules: Path, case: str, current: bool, hook: str) -> tuple[Prometheus, list[Alertmanager]]:
+def start(stack: ExitStack, rules: Path, case: str, hook: str) -> tuple[Prometheus, list[Alertmanager]]:
     """Start the servers of one case."""
     directory, config = Path(tempfile.mkdtemp(dir=rules.parent)), build_config(case, listen(stack, case), hook)
     peers = [f"127.0.0.1:{free_port()}" for _peer in range(2)]
     alertmanagers = [
-        Alertmanager(directory / str(number), hook, config, current=current, cluster=cluster)
+        Alertmanager(directory / str(number), hook, config, cluster=cluster)
         for number, cluster in enumerate([peers, peers[::-1]] if case == "cluster" else [[]])
     ]
     prometheus, addresses = Prometheus(directory), [server.address for server in alertmanagers]
@@ -111,11 +110,7 @@ def measure() -> Iterator[Row]:
     with tempfile.TemporaryDirectory(prefix="custodes-") as directory, Receiver() as hooks, ExitStack() as stack:
         rules = Path(directory, "rules.json")
         rules.write_text(json.dumps({"groups": [{"name": "delivery", "rules": [rule]}]}))
-        sites = {
-            (case, version): start(stack, rules, case, current, f"{hooks.http}/{case}-{current}")
-            for case in CASES
-            for version, current in VERSIONS.items()
-        }
+        sites = {case: start(stack, rules, case, f"{hooks.http}/{case}") for case in CASES}
         for site in sites.values():
             wait_for("three scrapes", partial(is_ready, *site), 120)
         fired = time.time()
@@ -123,9 +118,9 @@ def measure() -> Iterator[Row]:
             for server in alertmanagers:
                 alerts = [{"labels": {"alertname": name, "severity": "critical"}} for name in ("Watchdog", "Fire")]
                 requests.post(f"{server.url}/api/v2/alerts", json=alerts, timeout=30).raise_for_status()
-        for case, version in sites:
-            what = f"{CASES[case]}, until {ALERT} is at the second receiver, {version}"
-            missing, arrived = hooks.wait(f"{case}-{VERSIONS[version]}", [{"alertname": ALERT}], seconds=240)
+        for case in sites:
+            what = f"{CASES[case]}, until {ALERT} is at the second receiver"
+            missing, arrived = hooks.wait(case, [{"alertname": ALERT}], seconds=240)
             if missing:
                 raise BenchmarkError(f"{what}: the alert did not arrive.")
             group_wait = 0 if case == "heartbeat" else int(GROUP_WAIT["critical"].removesuffix("s"))

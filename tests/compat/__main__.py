@@ -17,11 +17,17 @@ import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
-from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_14, binary, identify
+from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, binary, identify
 from lab.processes import LabError
 
 TESTS = Path(__file__).resolve().parents[1]
-SERVERS = {"vault-1.14": VAULT_1_14, "vault-1.21": VAULT, "openbao-2.6": OPENBAO, "openbao-2.7": OPENBAO_2_7}
+SERVERS = {
+    "vault-1.19": VAULT_1_19,
+    "vault-1.21": VAULT,
+    "vault-2.0": VAULT_2_0,
+    "openbao-2.6": OPENBAO,
+    "openbao-2.7": OPENBAO_2_7,
+}
 PATTERNS = ("test_recover_*.py", "test_quorum.py", "test_vault_restore.py", "test_snapshot_backup.py", "test_escrow.py")
 SUITES = ("restores", "upgrades", "dependencies")
 """Test files in this directory. They choose their own servers."""

@@ -44,7 +44,7 @@ class Cluster:
         elif self.is_openbao:
             options = {"current_key_id": "key-a", "current_key": "env://SEAL_KEY"}
             site.variables.update(vault_server_seal_type="static", vault_server_seal_options=options)
-        self.shell("install -D /srv/plugin /opt/plugins/totp")
+        self.shell("install -D /srv/plugin /opt/plugins/kv")
         site.run("deploy_vault")
         kind = "secret" if shamir else "recovery"
         created = site.clients()[0].sys.initialize(**{f"{kind}_shares": 3, f"{kind}_threshold": 2})
@@ -137,9 +137,9 @@ def lose_cluster_and_dependencies(cluster: Cluster, allow_directory: str) -> tup
     admin = cluster.leader()
     admin.sys.enable_audit_device("file", path="main", options={"file_path": "/var/log/vault-audit/audit.log"})
     checksum = hashlib.sha256(binary(PLUGIN).read_bytes()).hexdigest()
-    admin.write("sys/plugins/catalog/secret/otp", command="totp", sha256=checksum, version="v1.2.3")
-    admin.write("sys/mounts/otp", type="otp")
-    admin.write("otp/keys/alice", generate=True, issuer="lab", account_name="alice")
+    admin.write("sys/plugins/catalog/secret/external", command="kv", sha256=checksum, version="v1.2.3")
+    admin.write("sys/mounts/external", type="external")
+    admin.write("external/alice", code="1234")
     admin.write_data("sys/quotas/rate-limit/logins", data={"path": "auth/approle/login", "rate": 1, "interval": "5s"})
     namespace_keys = []
     if cluster.is_openbao:
@@ -154,9 +154,9 @@ def lose_cluster_and_dependencies(cluster: Cluster, allow_directory: str) -> tup
     cluster.variables["vault_recovery_auth"]["secret_id"] = admin.write(f"{RECOVERY_ROLE}/secret-id")["data"][
         "secret_id"
     ]
-    cluster.wipe(f"rm -r /var/log/vault-audit /etc/systemd/system/{product}.service.d; rm /opt/plugins/totp")
-    cluster.site.hosts.run("vault-2", "install", "/bin/true", "/opt/plugins/totp")
-    cluster.site.hosts.run("vault-3", "install", "-m0700", "/srv/plugin", "/opt/plugins/totp")
+    cluster.wipe(f"rm -r /var/log/vault-audit /etc/systemd/system/{product}.service.d; rm /opt/plugins/kv")
+    cluster.site.hosts.run("vault-2", "install", "/bin/true", "/opt/plugins/kv")
+    cluster.site.hosts.run("vault-3", "install", "-m0700", "/srv/plugin", "/opt/plugins/kv")
     return audit_hash, lease, namespace_keys
 
 
@@ -172,10 +172,10 @@ def test_audit_directory_plugin_lease_quota_namespace_and_login(tmp_path: Path, 
         for expected in (
             "/var/log/vault-audit does not exist, and /var/log is read-only for the server",
             "set vault_recovery_create_directories to /var/log/vault-audit",
-            "cannot start on vault-1: /opt/plugins/totp: No such file",
-            "on vault-2: /opt/plugins/totp has a different checksum",
+            "cannot start on vault-1: /opt/plugins/kv: No such file",
+            "on vault-2: /opt/plugins/kv has a different checksum",
             "on vault-3: the server cannot execute",
-            "these mounts are unavailable: otp/",
+            "these mounts are unavailable: external/",
             "database/creds/readonly: 1 of 1",
             "1 per 5 s",
         ):
@@ -198,7 +198,7 @@ def test_audit_directory_plugin_lease_quota_namespace_and_login(tmp_path: Path, 
             options = {"vault_login_url": url, "vault_login_policies": "recovery", "vault_login_file": str(login_file)}
             site.run("recover_vault_login", **options, **cluster.variables)
         problems = " ".join(cluster.recover(rc=0, **json.loads(login_file.read_text())).record["postcheck"]["problems"])
-        assert "The mount otp/ is unavailable" in problems
+        assert "The mount external/ is unavailable" in problems
         assert "1 of 1 are expired but not revoked" in problems
         assert "database/config/postgres fails" in problems
         assert ("The namespace team/ is sealed" in problems) == cluster.is_openbao
@@ -206,11 +206,11 @@ def test_audit_directory_plugin_lease_quota_namespace_and_login(tmp_path: Path, 
 
         admin = cluster.leader()
         admin.sys.revoke_force("database/creds/readonly")
-        cluster.shell(f"ip rule del {rule}; install /srv/plugin /opt/plugins/totp")
+        cluster.shell(f"ip rule del {rule}; install /srv/plugin /opt/plugins/kv")
         assert admin.read("database/creds/readonly")["lease_id"]
         assert postgres.query("SELECT 1", user=lease["data"]["username"], password=lease["data"]["password"])
-        admin.write("sys/plugins/reload/backend", plugin="otp")
-        assert admin.read("otp/code/alice")["data"]["code"]
+        admin.write("sys/plugins/reload/backend", plugin="external")
+        assert admin.read("external/alice")["data"]["code"] == "1234"
         for key in namespace_keys:
             assert not admin.write("sys/namespaces/team/unseal", key=key)["data"]["sealed"]
 

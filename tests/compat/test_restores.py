@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test restores across versions and products, and two restore failures that users of OpenBao reported."""
+"""Test restores across versions and products, and a restore failure that users of OpenBao reported."""
 
 from __future__ import annotations
 
@@ -11,9 +11,8 @@ from pathlib import Path
 
 import pytest
 from lab import Lab
-from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_14, Program, binary
-from lab.playbook import FORKED_MODULES, Finished, Origin, make_origin, take_snapshot
-from lab.processes import wait_for
+from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, Program, binary
+from lab.playbook import FORKED_MODULES, Finished, Origin, make_origin
 
 ROUNDS = 20
 
@@ -26,7 +25,7 @@ def lab() -> Iterator[Lab]:
 
 def switch_server(origin: Origin, program: Program) -> None:
     origin.cluster.stop()
-    origin.cluster.configure(disable_mlock=True if program is VAULT else None)
+    origin.cluster.configure(disable_mlock=True if program in (VAULT, VAULT_2_0) else None)
     for node in origin.cluster.nodes:
         node.command = [str(binary(program)), *node.command[1:]]
 
@@ -37,9 +36,9 @@ def recover(origin: Origin, directory: Path) -> Finished:
     return replace(playbook, env=FORKED_MODULES).run()
 
 
-@pytest.mark.parametrize("target", [VAULT, OPENBAO], ids=lambda program: program.name)
-def test_snapshot_of_vault_1_14(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, target: Program) -> None:
-    monkeypatch.setenv("VAULT_BIN", str(binary(VAULT_1_14)))
+@pytest.mark.parametrize("target", [VAULT, VAULT_2_0], ids=lambda program: program.name)
+def test_snapshot_of_vault_1_19(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, target: Program) -> None:
+    monkeypatch.setenv("VAULT_BIN", str(binary(VAULT_1_19)))
     origin = make_origin(lab, database=False)
     monkeypatch.delenv("VAULT_BIN")
     switch_server(origin, target)
@@ -54,34 +53,6 @@ def test_snapshot_of_vault_1_21_is_refused_on_openbao(
     origin = make_origin(lab, nodes=1, database=False)
     switch_server(origin, OPENBAO)
     assert "runs OpenBao 2.6.2, but the snapshot is from Vault 1.21" in recover(origin, tmp_path).flat_output
-
-
-def test_invalid_key_size_after_a_migration(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """OpenBao issue 1154: a node that was initialized with one share treats a 33-byte share as the whole key.
-
-    OpenBao 2.6.2 reloads the threshold, so the test reproduces the error on Vault 1.14, from which OpenBao was forked.
-    """
-    monkeypatch.setenv("VAULT_BIN", str(binary(VAULT_1_14)))
-    origin = make_origin(lab, nodes=1, awskms=False, database=False)
-    cluster, [node] = origin.cluster, origin.cluster.nodes
-    cluster.wipe_and_start()
-    cluster.initialize(shares=1, threshold=1, wait_voters=False)
-    node.request("POST", "sys/storage/raft/snapshot-force", token=cluster.root_token, data=origin.snapshot.read_bytes())
-    wait_for("the node seals itself", lambda: node.health() == 503)
-    assert "invalid key size 33" in node.request("PUT", "sys/unseal", json={"key": origin.keys[0]}).text
-    cluster.stop()
-    cluster.start()
-    cluster.unseal_all(origin.keys)
-    cluster.wait_active()
-
-    cluster.root_token = origin.root_token
-    switch_server(origin, OPENBAO)
-    cluster.start()
-    cluster.unseal_all(origin.keys)
-    cluster.wait_active()
-    origin = replace(origin, snapshot=take_snapshot(cluster, tmp_path / "migrated"))
-    finished = recover(origin, tmp_path)
-    assert finished.rc == 0, finished.output
 
 
 def test_every_node_has_the_snapshot_after_each_recovery(

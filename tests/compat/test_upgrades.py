@@ -17,10 +17,10 @@ import hvac
 import pytest
 import requests
 from compat.site import create_site
-from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_14
+from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19
 from lab.processes import wait_for
 
-PROGRAMS = {"vault": {"server": VAULT_1_14, "new": VAULT}, "openbao": {"server": OPENBAO, "new": OPENBAO_2_7}}
+PROGRAMS = {"vault": {"server": VAULT_1_19, "new": VAULT}, "openbao": {"server": OPENBAO, "new": OPENBAO_2_7}}
 
 
 def can_read(clients: list[hvac.Client]) -> bool:

@@ -38,16 +38,16 @@ SLOWEST_TEST_FILES = (
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run the slowest tests first, so that no worker is left running slow tests while the others are idle.
-
-    Tests marked `vault` or `openbao` are skipped on the other product.
-    """
+    """Run the slowest tests first, so that no worker is left running slow tests while the others are idle."""
     ranks = {name: rank for rank, name in enumerate(SLOWEST_TEST_FILES)}
     items.sort(key=lambda item: ranks.get(item.path.name, len(ranks)))
-    for item in items:
-        for marker, product in PRODUCTS.items():
-            if item.get_closest_marker(marker) and server().product != product:
-                item.add_marker(pytest.mark.skip(reason=f"needs {product}: set LAB_SERVER={marker}"))
+
+
+def pytest_runtest_setup(item):
+    """Skip a test that is marked `vault` or `openbao` on the other product."""
+    for marker, product in PRODUCTS.items():
+        if item.get_closest_marker(marker) and server().product != product:
+            pytest.skip(f"needs {product}: set LAB_SERVER={marker}")
 
 
 @pytest.fixture(scope="session")

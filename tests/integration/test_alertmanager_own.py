@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The operator's own configuration and the delivery test, with Debian's Alertmanager and with a current one."""
+"""The operator's own configuration and the delivery test, with Debian's Alertmanager."""
 
 from __future__ import annotations
 
@@ -17,7 +17,6 @@ import pytest
 import requests
 from integration.run_ansible import Ansible
 from lab.alertmanager import PACKAGE, Alertmanager, with_template
-from lab.binaries import AMTOOL, binary
 from lab.debian import debian_program
 from lab.playbook import FORKED_MODULES, Playbook
 from lab.processes import free_port, wait_for
@@ -54,13 +53,13 @@ ALWAYS = [{"name": "always", "time_intervals": [{"times": [{"start_time": "00:00
 class Site:
     """A real Alertmanager with a handwritten configuration, its amtool, and webhooks."""
 
-    def __init__(self, directory: Path, hooks: Receiver, ansible: Ansible, current: bool, **options: Any) -> None:
-        self.hooks, self.ansible, self.current = hooks, ansible, current
-        self.server = Alertmanager(directory, f"{hooks.http}/theirs", current=current, **options)
+    def __init__(self, directory: Path, hooks: Receiver, ansible: Ansible, **options: Any) -> None:
+        self.hooks, self.ansible = hooks, ansible
+        self.server = Alertmanager(directory, f"{hooks.http}/theirs", **options)
         self.server.start()
-        program = binary(AMTOOL) if current else debian_program(PACKAGE, "amtool")
+        program = debian_program(PACKAGE, "amtool")
         amtool = directory / "amtool"
-        command = [*([] if current else with_template(program)), str(program)]
+        command = [*with_template(program), str(program)]
         amtool.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
         amtool.chmod(0o755)
         self.options = {
@@ -108,8 +107,8 @@ def start(tmp_path: Path, ansible: Ansible) -> Iterator[Callable[..., Site]]:
     sites: list[Site] = []
     with Receiver() as hooks:
 
-        def start_site(current: bool, **options: Any) -> Site:
-            sites.append(Site(tmp_path / str(len(sites)), hooks, ansible, current, **options))
+        def start_site(**options: Any) -> Site:
+            sites.append(Site(tmp_path / str(len(sites)), hooks, ansible, **options))
             return sites[-1]
 
         yield start_site
@@ -117,9 +116,9 @@ def start(tmp_path: Path, ansible: Ansible) -> Iterator[Callable[..., Site]]:
             site.server.kill()
 
 
-@pytest.fixture(params=[False, True], ids=["debian", "current"])
-def site(request: pytest.FixtureRequest, start: Callable[..., Site]) -> Site:
-    return start(request.param)
+@pytest.fixture
+def site(start: Callable[..., Site]) -> Site:
+    return start()
 
 
 def verdicts(result: dict[str, Any]) -> dict[str, str]:
@@ -130,14 +129,12 @@ def test_every_receiver_type_is_loaded_or_refused_by_name(site: Site) -> None:
     types = {**OLD_TYPES, **NEW_TYPES}
     receivers = [{"name": kind, f"{kind}_configs": [options, options]} for kind, options in types.items()]
     result = site.configure(config={"receivers": receivers})
-    if not site.current:
-        assert "amtool has version 0.25, but the receiver msteams uses msteams_configs" in result["msg"]
-        assert all(f"{kind}_configs, which needs Alertmanager 0." in result["msg"] for kind in NEW_TYPES)
-        types = OLD_TYPES
-        result = site.configure(config={"receivers": receivers[: len(types)]})
+    assert "amtool has version 0.25, but the receiver msteams uses msteams_configs" in result["msg"]
+    assert all(f"{kind}_configs, which needs Alertmanager 0." in result["msg"] for kind in NEW_TYPES)
+    result = site.configure(config={"receivers": receivers[: len(OLD_TYPES)]})
     assert result.get("reloaded"), result
     found = {item["name"]: item["integrations"] for item in site.test()["receivers"]}
-    assert all(found[kind] == [{"type": kind, "count": 2, "result": "unreachable"}] for kind in types)
+    assert all(found[kind] == [{"type": kind, "count": 2, "result": "unreachable"}] for kind in OLD_TYPES)
 
 
 def test_amtool_gives_its_reason_without_secrets(site: Site) -> None:
@@ -246,7 +243,7 @@ def test_each_receiver_gets_its_own_result(site: Site) -> None:
 
 def test_the_second_instance_of_a_cluster_is_tested_after_its_delay(start: Callable[..., Site]) -> None:
     addresses = [f"127.0.0.1:{free_port()}" for _node in range(2)]
-    sites = [start(False, cluster=addresses), start(True, cluster=addresses[::-1])]
+    sites = [start(cluster=addresses), start(cluster=addresses[::-1])]
     clusters = lambda: [site.get("status")["cluster"] for site in sites]  # noqa: E731
     wait_for("the cluster", lambda: all((c["status"], len(c["peers"])) == ("ready", 2) for c in clusters()), 90)
     for site in sites:
@@ -257,7 +254,7 @@ def test_the_second_instance_of_a_cluster_is_tested_after_its_delay(start: Calla
 
 
 def test_the_role_keeps_go_templates_and_the_playbook_asks(start: Callable[..., Site], tmp_path: Path) -> None:
-    site = start(True)
+    site = start()
     site.hooks.answer("chat", body={"ok": True})
     variables = {f"alertmanager_routes_{name}": value for name, value in site.options.items()}
     variables |= {

@@ -31,7 +31,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID as Purpose
 from cryptography.x509.oid import NameOID
-from lab.binaries import GO, STEP_CA, binary
+from lab.binaries import GO, QUICK_BUILD, binary
 from lab.pki import FAST_CURVE, usage
 from OpenSSL import crypto
 
@@ -302,13 +302,14 @@ def ask_go(cases: Sequence[Case]) -> list[str]:
     ]
     program = Path(__file__).with_name("ca") / "verify_chains.go"
     # With the flags of the lab's builds, Go reuses their compiled standard library.
-    command = [str(binary(GO)), "run", "-trimpath", *STEP_CA.flags, str(program)]
+    command = [str(binary(GO)), "run", "-trimpath", QUICK_BUILD, str(program)]
     env = {**os.environ, "CGO_ENABLED": "0", "GOWORK": "off", "GOFLAGS": ""}
     result = subprocess.run(command, input=json.dumps(request), env=env, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr
     return list(json.loads(result.stdout))
 
 
+@pytest.mark.extra
 def test_a_chain_is_valid_if_both_clients_accept_it(cases: list[Case]) -> None:
     wrong, differences, accepted = [], set(), 0
     for case, go_error in zip(cases, ask_go(cases), strict=True):

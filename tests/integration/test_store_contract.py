@@ -34,7 +34,9 @@ from lab.playbook import FORKED_MODULES, make_origin
 from lab.processes import free_port
 from pyrage import x25519
 
-KINDS = [kind for kind in OPTIONS if kind != "filesystem"]
+KINDS = [
+    pytest.param(kind, marks=() if kind == "s3" else pytest.mark.extra) for kind in OPTIONS if kind != "filesystem"
+]
 IDENTITY = x25519.Identity.generate()
 RECIPIENTS = {"age_recipients": [str(IDENTITY.to_public())]}
 _numbers = itertools.count()
@@ -138,6 +140,7 @@ def test_errors_name_the_store(options: dict[str, Any], monkeypatch: pytest.Monk
             open_store({**options, **change}).list_snapshots()
 
 
+@pytest.mark.extra
 def test_a_protection_that_the_service_does_not_report_fails_the_copy(lab: Lab) -> None:
     # The emulator has neither customer-managed keys nor object retention.
     options = {**create(lab, "gcs"), "object_lock_mode": "COMPLIANCE", "object_lock_days": 3, "kms_key_id": "a/key"}
@@ -147,6 +150,7 @@ def test_a_protection_that_the_service_does_not_report_fails_the_copy(lab: Lab) 
     assert "does not report" in open_store({**options, "on_missing_protection": "warn"}).check_protection(NAME)[0]
 
 
+@pytest.mark.extra
 def test_azure_checks_the_credentials_and_errors_hide_them(lab: Lab) -> None:
     options = create(lab, "azure")
     expiry = datetime.now(timezone.utc) + timedelta(hours=1)
@@ -160,6 +164,7 @@ def test_azure_checks_the_credentials_and_errors_hide_them(lab: Lab) -> None:
     assert token.rpartition("sig=")[2][:8] not in str(error.value)
 
 
+@pytest.mark.extra
 def test_an_encrypted_snapshot_is_recovered_from_the_store_that_has_the_newest(lab: Lab, tmp_path: Path) -> None:
     origin = make_origin(lab, "sealed", nodes=1, database=False)
     cluster, retention = origin.cluster, {"max_age_days": 0.000001, "min_count": 2}

@@ -24,7 +24,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connect
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.archives import write_archive
-from lab.binaries import server
 from lab.pki import Authority
 from lab.processes import free_port
 from lab.vault import VaultCluster
@@ -287,7 +286,7 @@ def test_leader_is_found_if_the_listener_redacts_addresses(lab: Lab, ansible: An
     cluster.stop()
 
 
-@pytest.mark.skipif(server().product == "Vault", reason="permanent non-voters take OpenBao, or Vault Enterprise")
+@pytest.mark.openbao
 def test_redundancy_check_does_not_wait_for_a_permanent_non_voter(lab: Lab) -> None:
     cluster = lab.cluster("non-voter", awskms=False, start=False)
     node = cluster.nodes[-1]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A real Alertmanager from Debian's package or from Go modules, alone or in a cluster."""
+"""A real Alertmanager from Debian's package, alone or in a cluster."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ from typing import Any
 
 import requests
 
-from .binaries import ALERTMANAGER, binary
 from .debian import debian_program
 from .processes import Server, free_port
 
@@ -31,7 +30,6 @@ class Alertmanager(Server):
         directory: directory for its data, configuration and log.
         webhook: URL of the webhook.
         config: another configuration, which replaces the default one.
-        current: whether to run a current version instead of Debian's.
         cluster: the cluster address of this instance, followed by those of its peers.
     """
 
@@ -41,7 +39,6 @@ class Alertmanager(Server):
         webhook: str,
         config: Mapping[str, Any] | None = None,
         *,
-        current: bool = False,
         cluster: Sequence[str] = (),
     ) -> None:
         self.port = free_port()
@@ -53,9 +50,9 @@ class Alertmanager(Server):
             "route": {"receiver": "webhook", "group_by": ["alertname"], "group_wait": "30s", "group_interval": "5m"},
             "receivers": [{"name": "webhook", "webhook_configs": [{"url": webhook}]}],
         }
-        program = binary(ALERTMANAGER) if current else debian_program(PACKAGE, "prometheus-alertmanager")
+        program = debian_program(PACKAGE, "prometheus-alertmanager")
         command = [
-            *([] if current else with_template(program)),
+            *with_template(program),
             str(program),
             f"--config.file={self.config_file}",
             f"--storage.path={directory / 'alertmanager'}",

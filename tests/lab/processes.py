@@ -35,6 +35,10 @@ class LabError(Exception):
     """An operation of the lab failed. The message contains the end of the relevant log."""
 
 
+class UnavailableError(LabError):
+    """This machine cannot get a server. The tests that need it are skipped, and the message says how to get it."""
+
+
 def free_port() -> int:
     """Return a free TCP port of 127.0.0.1 that this process has not returned before."""
     for port in random.sample(_PORTS, 200):

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A real OpenSearch or Elasticsearch with one node, from the distribution that its maker publishes for plugin tests.
+"""A real OpenSearch from conda-forge, or Elasticsearch from the archive that its maker publishes for plugin tests.
 
 These distributions have no retention (ISM, ILM). OpenSearch has no authentication, and Elasticsearch no data streams.
 """
@@ -19,15 +19,16 @@ from typing import Any
 
 import requests
 
+from .binaries import conda_package
 from .cache import cache_directory, locked
 from .debian import install_programs
 from .processes import LabError, Server, free_port
 
 RELEASES = {
-    "opensearch": ("2.19.1", "af7152d8b7f6f1cee09d47276b32b70479fe6dd8cdbb61213f84eb7f8098b261"),
+    "opensearch": ("2.19.1", "821480d0019320d94b47e7783395935925ec8216805b8124359f75bac7d407a8"),
     "elasticsearch": ("7.17.28", "37004c9bd95165eb41b229204bbb9f311d8099d6db22ec22b2f019664f0a75ab"),
 }
-"""Version and SHA-256 of the archive, by product."""
+"""Version and SHA-256 by product: of the server's jar for OpenSearch, and of the archive for Elasticsearch."""
 
 _MAIN = Path(__file__).parent / "servers" / "search" / "Main.java"
 _COPY = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy"
@@ -114,7 +115,7 @@ class SearchServer(Server):
 
 def distribution(product: str) -> Path:
     """Return the directory of the product in the cache. If there is none, install it. Raises LabError."""
-    install_programs({"javac": "default-jdk-headless", "mvn": "maven"}, "The search servers")
+    install_programs({"javac": "default-jdk-headless"}, "The search servers")
     version, sha256 = RELEASES[product]
     source = _MAIN.read_text().replace("PRODUCT", product)
     home = cache_directory() / f"{product}-{hashlib.sha256((sha256 + source).encode()).hexdigest()[:16]}"
@@ -122,17 +123,30 @@ def distribution(product: str) -> Path:
         if home.exists():
             return home
         with tempfile.TemporaryDirectory(prefix=f"{product}-", dir=cache_directory()) as name:
-            artifact = f"org.{product}.distribution.integ-test-zip:{product}:{version}:zip"
-            _run(name, "mvn", "--quiet", "--batch-mode", _COPY, f"-Dartifact={artifact}", f"-DoutputDirectory={name}")
-            archive, unpacked = Path(name, f"{product}-{version}.zip"), Path(name, f"{product}-{version}")
-            if hashlib.sha256(archive.read_bytes()).hexdigest() != sha256:
-                raise LabError(f"Cannot install {artifact}: its SHA-256 is not {sha256}.")
-            with zipfile.ZipFile(archive) as files:
-                files.extractall(name)
+            unpacked, pinned = (_opensearch if product == "opensearch" else _elasticsearch)(version, name)
+            if hashlib.sha256(pinned.read_bytes()).hexdigest() != sha256:
+                raise LabError(f"Cannot install {product}: the SHA-256 of {pinned.name} is not {sha256}.")
             Path(name, "Main.java").write_text(source)
             _run(name, "javac", "-proc:none", "-cp", f"{unpacked}/lib/*", "-d", f"{unpacked}/main", "Main.java")
             unpacked.rename(home)
     return home
+
+
+def _opensearch(version: str, directory: str) -> tuple[Path, Path]:
+    """Download OpenSearch. Return its home directory and the file whose checksum is pinned."""
+    home = conda_package(f"opensearch={version}=hd8ed1ab_0", directory) / "libexec" / "opensearch"
+    return home, home / "lib" / f"opensearch-{version}-SNAPSHOT.jar"
+
+
+def _elasticsearch(version: str, directory: str) -> tuple[Path, Path]:
+    """Download Elasticsearch. Return its home directory and the file whose checksum is pinned."""
+    install_programs({"mvn": "maven"}, "The Elasticsearch tests")
+    artifact = f"-Dartifact=org.elasticsearch.distribution.integ-test-zip:elasticsearch:{version}:zip"
+    _run(directory, "mvn", "--quiet", "--batch-mode", _COPY, artifact, f"-DoutputDirectory={directory}")
+    archive = Path(directory, f"elasticsearch-{version}.zip")
+    with zipfile.ZipFile(archive) as files:
+        files.extractall(directory)
+    return archive.with_suffix(""), archive
 
 
 def _run(directory: str, *command: str) -> None:

@@ -139,9 +139,6 @@ class VaultCluster:
             node.directory.mkdir(mode=0o700, parents=True)
             config = self._config(node, cert_file, key_file, self.seal)
             write_private(node.config_file, json.dumps(config, indent=2).encode())
-        if self.server.version.startswith("1.14."):
-            # The lab builds this version without optimization, so its TLS handshakes are slow.
-            self.use_default_raft_timeouts()
 
     @property
     def addresses(self) -> list[str]:
@@ -160,13 +157,6 @@ class VaultCluster:
             node.config_file.write_text(
                 json.dumps({name: value for name, value in config.items() if value is not None})
             )
-
-    def use_default_raft_timeouts(self) -> None:
-        """From the next start, let the leader wait 2.5 s for its voters instead of 0.5 s."""
-        for node in self.nodes:
-            config = json.loads(node.config_file.read_text())
-            config["storage"]["raft"].pop("performance_multiplier", None)
-            node.config_file.write_text(json.dumps(config))
 
     def restart(self) -> None:
         """Stop all nodes, start them, and wait until they serve requests. This needs an auto-unseal."""

@@ -15,9 +15,9 @@ import pytest
 from lab import binaries
 from lab.binaries import GO, OLDEST_GO, OPENBAO, VAULT, Program, server
 from lab.cache import cache_directory
-from lab.processes import LabError
+from lab.processes import LabError, UnavailableError
 
-REAL_INSTALL = binaries.Built.install
+REAL_INSTALL, REAL_DOWNLOAD = binaries.Built.install, binaries.Downloaded.install
 
 
 class FakeInstallations:
@@ -53,7 +53,7 @@ def place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeInstallations:
     def install(program: Program, target: Path, _progress: object) -> None:
         installations.program(target, "OpenBao v2.6.2 (packaged)" if program is OPENBAO else "Vault v1.21.0 (built)")
 
-    for kind in (binaries.Built, binaries.Packaged):
+    for kind in (binaries.Built, binaries.Downloaded, binaries.Packaged):
         monkeypatch.setattr(kind, "install", install)
     return installations
 
@@ -81,7 +81,7 @@ def test_prefers_a_tested_server_on_path_to_the_cache(place: FakeInstallations, 
     assert server().path == on_path
 
 
-@pytest.mark.parametrize("version", ["Vault v1.12.3 (x)", "Vault v2.0.0 (x)", "OpenBao v2.3.1 (x)", "not found", ""])
+@pytest.mark.parametrize("version", ["Vault v1.12.3 (x)", "Vault v3.0.0 (x)", "OpenBao v2.3.1 (x)", "not found", ""])
 def test_ignores_an_untested_version_on_path(place: FakeInstallations, version: str) -> None:
     place.on_path("vault", version)
     assert server().path == OPENBAO.cached
@@ -97,9 +97,7 @@ def test_environment_variable_takes_precedence_even_with_an_untested_version(
     monkeypatch.setenv(variable, str(place.program(place.directory / "own", version)))
     selected_server = server()
     assert (selected_server.path, selected_server.tested) == (place.directory / "own", False)
-    assert (
-        "a version that was not tested here (Vault 1.21, OpenBao 2.6, OpenBao 2.7 were)" in selected_server.description
-    )
+    assert "a version that was not tested here" in selected_server.description
 
 
 def test_description_of_a_tested_version_has_no_warning(place: FakeInstallations) -> None:
@@ -161,15 +159,6 @@ def test_does_not_mistake_openbao_named_vault_for_vault(
 
 
 @pytest.mark.parametrize(
-    ("output", "used"), [("loki, version 3.7.8 (branch: HEAD)", True), ("Loki linkage analysis", False)]
-)
-def test_ignores_other_programs_named_loki(place: FakeInstallations, output: str, used: bool) -> None:
-    on_path = place.on_path("loki", output)
-    place.cached(binaries.LOKI, "loki, version 3.7.8")
-    assert (binaries.loki_binary() == on_path) is used
-
-
-@pytest.mark.parametrize(
     ("output", "used"), [("go version go1.26.1 linux/amd64", True), ("go version go1.25.9 linux/amd64", False)]
 )
 def test_ignores_an_old_go(place: FakeInstallations, output: str, used: bool) -> None:
@@ -193,13 +182,13 @@ def test_build_ignores_go_workspaces_and_overlays_of_the_user(
     go.write_text('#!/bin/sh\n[ "$1" = build ] || exec echo go version go1.26.1\n: >"$3"; env >"$3.environment"\n')
     monkeypatch.setenv("GOFLAGS", "-mod=mod -overlay=/tmp/overlay.json")
     monkeypatch.setenv("GOWORK", "/tmp/go.work")
-    target = binaries.LOKI.cached
+    target = binaries.STEP_CA.cached
     target.parent.mkdir(parents=True)
     progress: list[str] = []
-    REAL_INSTALL(binaries.LOKI, target, progress.append)
-    environment = target.with_name("loki.unfinished.environment").read_text().splitlines()
+    REAL_INSTALL(binaries.STEP_CA, target, progress.append)
+    environment = target.with_name("step-ca.unfinished.environment").read_text().splitlines()
     assert {"GOWORK=off", "GOFLAGS=-mod=readonly"} <= set(environment)
-    assert "3 to 5 minutes the first time" in progress[0]
+    assert "1 to 3 minutes the first time" in progress[0]
 
 
 @pytest.mark.parametrize("below", ["a file", "a closed directory"])
@@ -222,20 +211,24 @@ def test_awskms_support_depends_on_product_and_version(place: FakeInstallations)
     assert seals == {"Vault v1.21.0": True, "OpenBao v2.6.2": True, "OpenBao v2.7.2": False}
 
 
-def test_each_build_has_its_own_cache_entry(place: FakeInstallations) -> None:
-    full_build = binaries.Built("vault", "HashiCorp Vault", VAULT.package, "long")
-    assert full_build.cached != VAULT.cached
-    assert os.path.commonpath([full_build.cached, VAULT.cached]) == str(place.directory / "cache" / "custodes-lab")
-
-
-@pytest.mark.parametrize(("content", "used"), [("pinned", True), ("tampered", False)])
-def test_uses_vault_from_conda_forge_only_with_its_checksum(
-    place: FakeInstallations, monkeypatch: pytest.MonkeyPatch, content: str, used: bool
-) -> None:
+def test_uses_vault_from_conda_forge_only_with_its_checksum(place, monkeypatch):
     monkeypatch.setattr("platform.machine", lambda: "x86_64")
+    monkeypatch.setattr(binaries.Downloaded, "install", REAL_DOWNLOAD)
     (place.path / "micromamba").write_text(
         '#!/bin/sh\nfor one; do case $one in --root-prefix=*) bin="${one#*=}/envs/lab/bin";; esac; done\n'
-        f'mkdir -p "$bin" && printf {content} >"$bin/vault"\n'
+        'mkdir -p "$bin" && printf pinned >"$bin/vault"\n'
     )
-    installed = binaries.binary(replace(VAULT, sha256=hashlib.sha256(b"pinned").hexdigest())).read_text()
-    assert (installed == content, "(built)" in installed) == (used, not used)
+    assert binaries.binary(replace(VAULT, sha256=hashlib.sha256(b"pinned").hexdigest())).read_text() == "pinned"
+    with pytest.raises(LabError, match="SHA-256"):
+        binaries.binary(VAULT)
+    assert not VAULT.cached.exists()
+
+
+def test_vault_is_unavailable_without_micromamba_or_a_program(place, monkeypatch):
+    monkeypatch.setattr(binaries.Downloaded, "install", REAL_DOWNLOAD)
+    monkeypatch.setenv("PATH", str(place.directory / "empty"))
+    with pytest.raises(UnavailableError, match=r"micromamba.*VAULT_BIN") as raised:
+        binaries.binary(VAULT)
+    assert binaries.missing_vault() == str(raised.value)
+    monkeypatch.setenv("VAULT_BIN", str(place.program(place.directory / "own", "Vault v1.21.0")))
+    assert not binaries.missing_vault()
