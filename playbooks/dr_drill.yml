@@ -11,7 +11,7 @@
 # The drill has six parts. If one part fails, the other parts still run. At the end of each part, the drill starts the stopped
 # service again. If the controller fails, a rollback timer on the host restarts the service. If a real alert fires, the drill
 # rolls its fault back immediately and aborts.
-# Variables: roles/dr_drill/defaults/main.yml and docs/guides/dr-drill.md. Weekly rehearsal: schedule_dr_drill.yml.
+# Variables: roles/dr_drill/defaults/main.yml and docs/guides/drills.md. Weekly rehearsal: schedule_dr_drill.yml.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

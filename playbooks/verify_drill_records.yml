@@ -8,7 +8,7 @@
 #   cannot detect that the newest records were removed. If the records are also unsigned, it cannot detect that all records were rewritten.
 # dr_drill_verify_signature  options for the drill_signature module, such as {method: ssh, key: …, allowed_signers: …}.
 #
-# The playbook changes nothing. If it fails, see docs/guides/dr-drill-records.md.
+# The playbook changes nothing. If it fails, see docs/guides/drills.md#records.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

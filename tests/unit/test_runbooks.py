@@ -10,6 +10,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+import yaml
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -72,10 +73,7 @@ def test_runbook_has_the_standard_sections(page: Path) -> None:
     assert all(part.strip() for part in parts)
 
 
-def test_drill_checklist_lists_each_part_with_its_objective() -> None:
-    rows = re.findall(r"^\| `(\w+)` \|.*\| (\d+) s \|$", (DOCS / "guides" / "dr-drill.md").read_text(), re.MULTILINE)
-    assert len(rows) == 6
-    checklist_rows = re.findall(
-        r"^\| ([A-Z].*?): .*?\| (\d+) s \|", (DOCS / "guides" / "dr-drill-checklist.md").read_text(), re.MULTILINE
-    )
-    assert [(name.lower().replace(" ", "_"), seconds) for name, seconds in checklist_rows] == rows
+def test_drill_guide_lists_each_part_with_its_default_objective() -> None:
+    rows = re.findall(r"^\| `(\w+)` \|.*\| (\d+) s \|$", (DOCS / "guides" / "drills.md").read_text(), re.MULTILINE)
+    defaults = yaml.safe_load((ROOT / "roles/dr_drill/defaults/main.yml").read_text())
+    assert rows == [(part, str(defaults[f"dr_drill_{part}_objective"])) for part in defaults["dr_drill_parts"]]

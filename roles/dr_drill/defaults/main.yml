@@ -25,11 +25,11 @@ dr_drill_finding_days: 30
 dr_drill_closed_findings: []
 # Path on the controller to the metrics file for the node_exporter textfile collector.
 dr_drill_metrics_file: ""
-# Webhook requests to send when a drill starts and ends: {start: {url: …, body: …}, end: {…}}. See docs/guides/dr-drill.md.
+# Webhook requests to send when a drill starts and ends: {start: {url: …, body: …}, end: {…}}. See docs/guides/drills.md.
 dr_drill_hooks: {}
 # Heartbeats to ping at the end, one for each mode: {rehearsal: {url: …}, drill: {url: …}}. See docs/guides/heartbeats.md.
 dr_drill_heartbeats: {}
-# Key that signs the records: {method: ssh, key: …} or {method: vault_transit, key: …}. See docs/guides/dr-drill-records.md.
+# Key that signs the records: {method: ssh, key: …} or {method: vault_transit, key: …}. See docs/guides/drills.md#records.
 dr_drill_signature: {}
 dr_drill_reports: true
 

@@ -9,7 +9,7 @@ argument_specs:
   preflight:
     short_description: Check that the drill may start
     description:
-      - First step of C(playbooks/dr_drill.yml). See docs/guides/dr-drill.md for examples.
+      - First step of C(playbooks/dr_drill.yml). See docs/guides/drills.md for examples.
     options: &options
       dr_drill_parts:
         description:

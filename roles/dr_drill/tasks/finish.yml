@@ -54,7 +54,7 @@
   ansible.builtin.fail:
     msg: >-
       {{ __dr_drill_errors | join(' ') }} The record {{ __dr_drill_record.record_file }} was written. Sign an unsigned record with the
-      drill_signature module (docs/guides/dr-drill-records.md). The next drill writes the report and the metrics again.
+      drill_signature module (docs/guides/drills.md#records). The next drill writes the report and the metrics again.
   vars:
     __dr_drill_signing_errors: "{{ __dr_drill_signed.results | default([]) | map(attribute='msg', default='') | select | unique | list }}"
     __dr_drill_errors: >-

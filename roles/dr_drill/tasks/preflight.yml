@@ -58,7 +58,7 @@
   ansible.builtin.assert:
     that: __dr_drill_missing_vars | length == 0
     fail_msg: >-
-      The {{ item }} part needs {{ __dr_drill_missing_vars | join(', ') }}. Set these variables (docs/guides/dr-drill.md), or skip the part with
+      The {{ item }} part needs {{ __dr_drill_missing_vars | join(', ') }}. Set these variables (docs/guides/drills.md), or skip the part with
       --skip-tags {{ item }}. The drill was not started.
     quiet: true
   vars:

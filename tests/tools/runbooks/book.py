@@ -17,7 +17,7 @@ from tools.runbooks.addresses import Addresses
 RUNBOOKS = ROOT / "docs" / "runbooks"
 APPENDIX = (
     "install",
-    "dr-drill-roles",
+    "drills",
     "vault-recovery",
     "recovery-locks",
     "vault-server",

@@ -61,7 +61,7 @@ class TestSsh:
         for name, content in sample_records(3):
             write_json(file := tmp_path / name, content)
             signature.sign(file, SshSigner(str(tmp_path / "drill")))
-        script = (ROOT / "docs/guides/dr-drill-records.md").read_text().split("```python")[1].split("```")[0]
+        script = (ROOT / "docs/reference/drill-record.md").read_text().split("```python")[1].split("```")[0]
         command = [sys.executable, "-c", script, tmp_path, signers, "drill@example.com", content["sha256"]]
         assert subprocess.call(command) == 0
         original = file.read_text()
