@@ -6,7 +6,8 @@
     python -m benchmarks.logs [LINES]
 
 The cost is compared with a configuration that has one input, one Loki output and Fluent Bit's defaults. The backends
-share the machine with Fluent Bit. The backend of the type http, and both backends of the comparison, are simulated.
+share the machine with Fluent Bit. Both backends of the comparison are simulated. A backlog's row says whether its
+backend is simulated; its speed then says nothing about a real server.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs import f
 from benchmarks._measure import Cost, Row, main, note
 from lab.fluent_bit import WHERE_FROM, fluent_bit_binary
 from lab.local_pipeline import LocalPipeline
-from lab.log_backends import TYPES, HttpBackend
+from lab.log_backends import TYPES, HttpBackend, simulated_types
 from lab.log_backlog import DELIVERED, number_lines, run_backlog
 from lab.processes import wait_for
 
@@ -63,9 +64,10 @@ def measure(lines: int) -> Iterator[Row]:
         with tempfile.TemporaryDirectory(prefix="custodes-logs-") as directory:
             result = run_backlog(kind, Path(directory), lines)
         cost = Cost(result.seconds, mib=result.peak_mib)
-        yield Row(f"backlog of {lines} lines, {kind}", lines / result.seconds, "lines/s", ours=cost)
-        yield Row(f"backlog, {kind}, lost", result.lost, "lines", 0)
-        yield Row(f"backlog, {kind}, duplicated", result.duplicates, "lines", 0)
+        backend = f"{kind} (simulated)" if kind in simulated_types() else kind
+        yield Row(f"backlog of {lines} lines, {backend}", lines / result.seconds, "lines/s", ours=cost)
+        yield Row(f"backlog, {backend}, lost", result.lost, "lines", 0)
+        yield Row(f"backlog, {backend}, duplicated", result.duplicates, "lines", 0)
     with tempfile.TemporaryDirectory(prefix="custodes-logs-") as directory:
         ours, theirs = (measure_cost(Path(directory, str(plain)), plain=plain) for plain in (False, True))
     what = f"Fluent Bit at {RATE} lines/s for {SECONDS} s, CPU vs one output with defaults"

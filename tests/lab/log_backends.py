@@ -3,7 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """One backend for each type of output, behind one interface that returns the numbers of the delivered lines.
 
-Loki also receives the type opentelemetry, and SeaweedFS is the S3 server. The backend of the type http is simulated.
+OpenSearch, Elasticsearch and the S3 server (SeaweedFS) are real. The receivers of the types http and opentelemetry are
+simulated, and so is Loki unless LOKI_BIN is set.
 """
 
 from __future__ import annotations
@@ -21,11 +22,16 @@ from typing import Any
 import requests
 
 from .cloud import SeaweedFS
-from .loki import Loki
+from .loki import Loki, real_loki
 from .processes import Server, free_port
 from .search import SearchServer
 
 TYPES = ("loki", "opentelemetry", "http", "opensearch", "es", "s3")
+
+
+def simulated_types() -> tuple[str, ...]:
+    """Return those of TYPES that have a simulated backend."""
+    return ("opentelemetry", "http") if real_loki() else ("loki", "opentelemetry", "http")
 
 
 def count_numbers(texts: Iterable[str]) -> Counter[int]:
@@ -67,19 +73,23 @@ def _output(kind: str, port: int, **more: Any) -> dict[str, Any]:
 
 
 class LokiBackend(Backend):
-    """Loki with its default limits."""
+    """The simulated Loki, or the one in LOKI_BIN, with the default limits.
 
-    def __init__(self, directory: Path, kind: str = "loki") -> None:
+    Args:
+        page: lines per query. Loki refuses a response of more than 4 MB, so long lines need a smaller number.
+    """
+
+    def __init__(self, directory: Path, page: int = 5000) -> None:
         self.server = loki = Loki(directory)
-        self._url = loki.url
-        self.options = {"primary": _output(kind, loki.port, uri="/otlp/v1/logs" if kind == "opentelemetry" else None)}
+        self.url, self._page = loki.url, page
+        self.options = {"primary": _output("loki", loki.port)}
 
     def read(self) -> Iterator[str]:
         start = time.time_ns() - 6 * 3600 * 10**9
         while True:
-            query: dict[str, Any] = {"query": '{service_name=~".+"}', "start": start, "limit": 5000}
+            query: dict[str, Any] = {"query": '{job="fluent-bit"}', "start": start, "limit": self._page}
             response = requests.get(
-                f"{self._url}/loki/api/v1/query_range", params={**query, "direction": "forward"}, timeout=60
+                f"{self.url}/loki/api/v1/query_range", params={**query, "direction": "forward"}, timeout=60
             )
             response.raise_for_status()
             values = [value for stream in response.json()["data"]["result"] for value in stream["values"]]
@@ -179,8 +189,8 @@ class HttpBackend(Backend):
 
 def create_backend(kind: str, directory: Path) -> Backend:
     """Return the backend for one of TYPES."""
-    if kind in ("loki", "opentelemetry"):
-        return LokiBackend(directory, kind)
+    if kind == "loki":
+        return LokiBackend(directory)
     if kind in ("opensearch", "es"):
         return SearchBackend(directory, kind)
-    return BucketBackend(directory) if kind == "s3" else HttpBackend()
+    return BucketBackend(directory) if kind == "s3" else HttpBackend(kind)

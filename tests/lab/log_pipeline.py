@@ -5,18 +5,16 @@
 
 from __future__ import annotations
 
-import re
 import threading
 import time
 from collections import Counter
 from pathlib import Path
 from typing import Any
 
-import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit
 
 from .fluent_bit import FluentBit, fluent_bit_binary
-from .loki import Loki
+from .log_backends import Backend, LokiBackend, SearchBackend, count_numbers
 from .playbook import ROOT
 from .processes import free_port, wait_for
 from .prometheus import Prometheus
@@ -53,25 +51,27 @@ class Writer:
 
 
 class Pipeline:
-    """Two Loki instances, a Fluent Bit that ships one file to them, and a Prometheus that scrapes it.
+    """Two backends, a Fluent Bit that ships one file to them, and a Prometheus that scrapes it.
+
+    The primary is a real OpenSearch. The secondary is the simulated Loki, or the one in LOKI_BIN.
 
     Args:
-        secondary: another output instead of the second Loki.
+        secondary: another output instead of Loki.
         changed: options that differ from the defaults.
     """
 
     def __init__(self, directory: Path, secondary: dict[str, Any] | None = None, **changed: Any) -> None:
         self.directory = directory
         self.log = directory / "app.log"
-        self.primary, self.secondary = Loki(directory / "one"), Loki(directory / "two")
-        self.loki_servers = [self.primary] if secondary else [self.primary, self.secondary]
+        self.primary = SearchBackend(directory / "opensearch", "opensearch")
+        self.secondary = LokiBackend(directory / "loki", page=1000)
+        self.backends: list[Backend] = [self.primary] if secondary else [self.primary, self.secondary]
         self.port = free_port()
-        loki = {"type": "loki", "host": "127.0.0.1", "tls": False}
         self.options: dict[str, Any] = {
             "inputs": [{"type": "files", "path": str(self.log)}],
             "outputs": {
-                "primary": {**loki, "port": self.primary.port},
-                "secondary": secondary or {**loki, "port": self.secondary.port},
+                "primary": self.primary.options["primary"],
+                "secondary": secondary or self.secondary.options["primary"],
             },
             "local_file": {"path": str(directory / "local")},
             "queue_max_bytes": 50_000_000,
@@ -95,7 +95,7 @@ class Pipeline:
         }
 
     def __enter__(self) -> Pipeline:
-        for server in (*self.loki_servers, self.fluent_bit):
+        for server in (*self.backends, self.fluent_bit):
             server.start()
         return self
 
@@ -106,43 +106,24 @@ class Pipeline:
     def write(self, padding: int = 0) -> Writer:
         """Start to log, and return once lines arrive."""
         writer = Writer(self.log, padding)
-        wait_for("lines in every backend", lambda: all(map(self.lines, self.loki_servers)), 30)
+        wait_for("lines in every backend", lambda: all(backend.numbers() for backend in self.backends))
         return writer
 
-    @staticmethod
-    def lines(loki: Loki) -> Counter[int]:
-        """Return how often each line was delivered, by line number."""
-        counts: Counter[int] = Counter()
-        start = time.time_ns() - 3600 * 10**9
-        while True:
-            # Remove the padding, which would slow down the query.
-            query = '{job="fluent-bit"} | line_format `{{ regexReplaceAll "x{9,}" __line__ "" }}`'
-            parameters: dict[str, Any] = {"query": query, "start": start, "limit": 4000}
-            response = requests.get(
-                f"{loki.url}/loki/api/v1/query_range", params={**parameters, "direction": "forward"}, timeout=10
-            )
-            response.raise_for_status()
-            values = [value for stream in response.json()["data"]["result"] for value in stream["values"]]
-            counts.update(int(number) for _time, text in values for number in re.findall(r"line=(\d+) ", text))
-            if len(values) < 4000:
-                return counts
-            start = max(int(value[0]) for value in values) + 1
-
-    def wait_complete(self, loki: Loki, count: int, timeout: float = 60) -> float:
-        """Wait until Loki has all lines, and return the wait time in seconds. Raises LabError."""
+    def wait_complete(self, backend: Backend, count: int) -> float:
+        """Wait until the backend has all lines, and return the wait time in seconds. Raises LabError."""
         start_time = time.monotonic()
-        wait_for(f"{count} lines in {loki.directory.name}", lambda: len(self.lines(loki)) >= count, timeout)
-        assert set(self.lines(loki)) == set(range(count))
-        return time.monotonic() - start_time
+        wait_for(f"{count} lines in {backend.server.name}", lambda: len(backend.numbers()) >= count, 120)
+        seconds = time.monotonic() - start_time
+        assert set(backend.numbers()) == set(range(count))
+        return seconds
 
     def duplicates(self) -> list[int]:
-        """Return the number of duplicate lines in each Loki."""
-        return [sum(times - 1 for times in self.lines(loki).values()) for loki in self.loki_servers]
+        """Return the number of duplicate lines in each backend."""
+        return [sum(times - 1 for times in backend.numbers().values()) for backend in self.backends]
 
     def local_lines(self) -> Counter[int]:
         """Return the numbers of the lines in the local file and its rotated files."""
-        texts = (file.read_text() for file in (self.directory / "local").iterdir() if file.is_file())
-        return Counter(int(number) for text in texts for number in re.findall(r"line=(\d+) ", text))
+        return count_numbers(file.read_text() for file in (self.directory / "local").iterdir() if file.is_file())
 
     def firing(self, name: str) -> set[str]:
         """Return the outputs for which alerts with this prefix fire."""

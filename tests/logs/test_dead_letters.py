@@ -20,7 +20,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import chunks
 from lab.local_pipeline import LocalPipeline
-from lab.log_backends import Backend, HttpBackend, LokiBackend, SearchBackend, count_numbers
+from lab.log_backends import Backend, HttpBackend, SearchBackend, count_numbers, create_backend
 from lab.log_backlog import DROPPED, number_lines
 from lab.processes import wait_for
 
@@ -146,8 +146,9 @@ def test_lines_with_a_mapping_conflict_are_replayed_without_duplicates(
     assert sorted(backend.read()) == ["1", "2", "line=0 ", "line=1 "]
 
 
-def test_lines_of_an_outage_beyond_the_bound_are_replayed(stack: ExitStack, tmp_path: Path) -> None:
-    backend = LokiBackend(tmp_path / "loki")
+@pytest.mark.parametrize("kind", ["opensearch", "loki"])
+def test_lines_of_an_outage_beyond_the_bound_are_replayed(stack: ExitStack, tmp_path: Path, kind: str) -> None:
+    backend = create_backend(kind, tmp_path / "backend")
     stack.callback(backend.kill)
     host = Host(tmp_path, backend)
     stack.enter_context(host.pipeline)
