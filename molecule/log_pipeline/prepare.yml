@@ -36,7 +36,7 @@
   gather_facts: false
   become: true
   tasks:
-    - name: Create the directory of the proxy for Loki
+    - name: Create the directory of the proxy
       ansible.builtin.file:
         path: /etc/gate
         state: directory
@@ -60,34 +60,33 @@
         mode: "0600"
       no_log: true
 
-    - name: Configure Loki
-      ansible.builtin.copy:
-        content: "{{ lab_loki_config | to_json }}"
-        dest: /etc/loki.json
-        mode: "0644"
-
-    - name: Create the units of Loki and the proxy
+    - name: Create the units of the log store and the proxy
       ansible.builtin.copy:
         content: |
           [Service]
+          StateDirectory={{ item.name }}
           ExecStart={{ item.command }}
         dest: "/etc/systemd/system/{{ item.name }}.service"
         mode: "0644"
       loop:
-        - {name: loki, command: /srv/loki -config.file=/etc/loki.json}
+        - {name: log-store, command: "{{ lab_store.command }}"}
         - {name: gate, command: /usr/bin/python3 /etc/gate/gate.py 0.0.0.0 3443 3100}
 
-    - name: Start Loki and the proxy
+    - name: Start the log store and the proxy
       ansible.builtin.systemd_service:
         name: "{{ item }}"
         state: started
         daemon_reload: true
-      loop: [loki, gate]
+      loop: [log-store, gate]
 
-    - name: Wait until Loki is ready
+    - name: Show whether the log store is real or simulated
+      ansible.builtin.debug:
+        var: lab_store.description
+
+    - name: Wait until the log store is ready
       ansible.builtin.uri:
-        url: http://127.0.0.1:3100/ready
+        url: http://127.0.0.1:3100{{ lab_store.ready_path }}
       register: __ready
       until: __ready is succeeded
-      retries: 60
+      retries: 180
       delay: 1

@@ -15,6 +15,7 @@ from __future__ import annotations
 import json
 import os
 import secrets
+import shlex
 import shutil
 import signal
 import stat
@@ -27,13 +28,14 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
-from .binaries import loki_binary, vault_binary
+from .binaries import vault_binary
 from .fluent_bit import WHERE_FROM, fluent_bit_binary, portable_fluent_bit
 from .hosts import Hosts, agent_venv, debs, sweep, wheels
 from .lab import Lab
-from .loki import loki_config
+from .loki import SIMULATION, loki_config, loki_description, real_loki
 from .pki import Authority, write_private
 from .processes import LabError, tail, wait_for
+from .search import SearchServer, distribution
 
 _ROOT = Path(__file__).resolve().parents[2]
 _BUILD = _ROOT / "build"
@@ -41,6 +43,8 @@ _PROGRAM = "/srv/vault"
 """Path of the lab's Vault program on the hosts."""
 _LAUNCHER = "/srv/vault-launcher"
 """Path of a script that runs that program. Only the last node installs the program itself, which is slow to hash."""
+_STORE_DATA, _STORE_PORT = Path("/var/lib/log-store"), 3100
+"""Data directory and port of a log store on its host."""
 
 Inventory = dict[str, Any]
 
@@ -123,23 +127,60 @@ def _detection(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
     }
 
 
+def _log_mounts(directory: Path) -> Mapping[Path, str]:
+    """Mount Fluent Bit, OpenSearch with the controller's Java, and Loki or its simulation."""
+    opensearch, java = distribution("opensearch"), directory / "java"
+    # The copy replaces the links to /etc with their targets.
+    home = Path(shutil.which("java") or "java").resolve().parents[1]
+    for name in ("bin", "conf", "lib"):
+        shutil.copytree(home / name, java / name, ignore_dangling_symlinks=True)
+    config = directory / "loki.json"
+    config.write_text(json.dumps(loki_config(_STORE_DATA, "127.0.0.1", _STORE_PORT, 9095)))
+    return {
+        portable_fluent_bit(directory / "fluent-bit"): "/srv/fluent-bit",
+        opensearch: str(opensearch),
+        java: "/srv/java",
+        real_loki() or SIMULATION: "/srv/loki",
+        config: "/srv/loki.json",
+    }
+
+
+def _log_stores() -> dict[str, dict[str, str]]:
+    """Return the log store of each host, with the command that starts it there."""
+    search = SearchServer(_STORE_DATA, settings=(f"http.port={_STORE_PORT}",))
+    simulation = f"/usr/bin/python3 /srv/loki --address 127.0.0.1 --port {_STORE_PORT} --data {_STORE_DATA}"
+    return {
+        "opensearch": {
+            "description": "real OpenSearch",
+            "command": shlex.join(["/srv/java/bin/java", *search.command[1:]]),
+            "ready_path": "/_cluster/health?wait_for_status=yellow",
+        },
+        "loki": {
+            "description": loki_description(),
+            "command": "/srv/loki -config.file=/srv/loki.json" if real_loki() else simulation,
+            "ready_path": "/ready",
+        },
+    }
+
+
 def _log_pipeline(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
-    """Return an inventory with the logging hosts in the group `apps`, and the hosts for Loki in `log_stores`."""
+    """Return an inventory with the logging hosts in the group `apps`, and OpenSearch and Loki in `log_stores`."""
+    stores = _log_stores()
     tokens = {name: secrets.token_urlsafe(24) for name in ("first", "second")}
     variables = {
         "lab_directory": str(directory),
         "lab_ca_file": str(lab.authority.ca_file),
         "lab_read_token": secrets.token_urlsafe(24),
         "lab_tokens": tokens,
-        "lab_loki_config": loki_config(Path("/var/lib/loki"), "127.0.0.1", 3100, 9095),
     }
     groups: dict[str, dict[str, Any]] = {"apps": {}, "log_stores": {}}
     for host in hosts.hosts:
         connection = hosts.connection(host)
-        if host.name.startswith("loki"):
+        if host.name in stores:
             cert_file, key_file = lab.authority.issue(host.name, [host.name, host.address])
             groups["log_stores"][host.name] = {
                 **connection,
+                "lab_store": stores[host.name],
                 "lab_cert_file": str(cert_file),
                 "lab_key_file": str(key_file),
             }
@@ -198,15 +239,7 @@ SCENARIOS = {
         _monitoring,
     ),
     "trust_store": Scenario(("app-1", "app-2"), lambda _directory: {}, _trust_store),
-    "log_pipeline": Scenario(
-        ("app-1", "app-2", "loki-1", "loki-2"),
-        lambda directory: {
-            portable_fluent_bit(directory / "fluent-bit"): "/srv/fluent-bit",
-            loki_binary(): "/srv/loki",
-        },
-        _log_pipeline,
-        _no_fluent_bit,
-    ),
+    "log_pipeline": Scenario(("app-1", "app-2", "opensearch", "loki"), _log_mounts, _log_pipeline, _no_fluent_bit),
 }
 
 

@@ -1,15 +1,17 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A proxy that adds TLS and authentication to Loki. It accepts the tokens in /etc/gate/tokens, one per line.
+"""A proxy that adds TLS and authentication to a log store.
 
-While /etc/gate/reject exists, it returns 400.
+It accepts the tokens in /etc/gate/tokens, one per line, as bearer tokens and as passwords. While /etc/gate/reject
+exists, it returns 400.
 
 python3 gate.py ADDRESS PORT UPSTREAM_PORT
 """
 
 from __future__ import annotations
 
+import base64
 import http.client
 import ssl
 import sys
@@ -28,24 +30,27 @@ class AuthProxy(BaseHTTPRequestHandler):
     timeout = 30
 
     def do_GET(self) -> None:
-        """Forward the request to Loki, and return the answer."""
+        """Forward the request to the log store, and return the answer."""
         body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-        if self.headers.get("Authorization", "").removeprefix("Bearer ") not in TOKENS.read_text().split():
+        scheme, _, token = self.headers.get("Authorization", "").partition(" ")
+        if scheme == "Basic":
+            token = base64.b64decode(token).decode().partition(":")[2]
+        if token not in TOKENS.read_text().split():
             self._respond(401, b"")
             return
         if Path("/etc/gate/reject").exists():
             self._respond(400, b"")
             return
         headers = {name: value for name, value in self.headers.items() if name.lower().startswith("content-")}
-        loki = http.client.HTTPConnection("127.0.0.1", self.upstream, timeout=20)
+        store = http.client.HTTPConnection("127.0.0.1", self.upstream, timeout=20)
         try:
-            loki.request(self.command, self.path, body, headers)
-            response = loki.getresponse()
+            store.request(self.command, self.path, body, headers)
+            response = store.getresponse()
             self._respond(response.status, response.read())
         except (OSError, http.client.HTTPException):
             self._respond(502, b"")
         finally:
-            loki.close()
+            store.close()
 
     do_POST = do_GET  # noqa: N815
 

@@ -4,16 +4,16 @@ all:
   vars:
     lab_ca_on_host: /etc/ssl/lab-ca.pem
     log_pipeline_backends:
-      - {name: primary, type: loki, url: "https://{{ hostvars['loki-1'].ansible_host }}:3443", ca_cert: "{{ lab_ca_file }}", token: "{{ lab_read_token }}"}
-      - {name: secondary, type: loki, url: "https://{{ hostvars['loki-2'].ansible_host }}:3443", ca_cert: "{{ lab_ca_file }}", token: "{{ lab_read_token }}"}
+      - {name: primary, type: opensearch, url: "https://{{ hostvars['opensearch'].ansible_host }}:3443", ca_cert: "{{ lab_ca_file }}", token: "{{ lab_read_token }}"}
+      - {name: secondary, type: loki, url: "https://{{ hostvars['loki'].ansible_host }}:3443", ca_cert: "{{ lab_ca_file }}", token: "{{ lab_read_token }}"}
 apps:
   vars:
     fluent_bit_binary: /srv/fluent-bit/fluent-bit
     fluent_bit_inputs:
       - {type: journal}
       - {type: files, path: "/var/log/app/*.log"}
-    fluent_bit_primary: {type: loki, host: loki-1, port: 3443, ca_file: "{{ lab_ca_on_host }}", token_env: PRIMARY_TOKEN}
-    fluent_bit_secondary: {type: loki, host: loki-2, port: 3443, ca_file: "{{ lab_ca_on_host }}", token_env: SECONDARY_TOKEN}
+    fluent_bit_primary: {type: opensearch, host: opensearch, port: 3443, user: fluent-bit, ca_file: "{{ lab_ca_on_host }}", token_env: PRIMARY_TOKEN}
+    fluent_bit_secondary: {type: loki, host: loki, port: 3443, ca_file: "{{ lab_ca_on_host }}", token_env: SECONDARY_TOKEN}
     fluent_bit_secrets:
       PRIMARY_TOKEN: "{{ lab_tokens.first }}"
       SECONDARY_TOKEN: "{{ lab_tokens.first }}"

@@ -10,7 +10,7 @@
         content: ""
         dest: /etc/gate/reject
         mode: "0644"
-      delegate_to: loki-2
+      delegate_to: loki
       run_once: true
 
     - name: Log a line
@@ -38,7 +38,7 @@
       ansible.builtin.file:
         path: /etc/gate/reject
         state: absent
-      delegate_to: loki-2
+      delegate_to: loki
       run_once: true
 
     - name: Replay the dead letters

@@ -10,7 +10,7 @@
         log_run_name: both-down
 
     - name: Kill both log stores
-      ansible.builtin.command: systemctl kill --signal=KILL loki
+      ansible.builtin.command: systemctl kill --signal=KILL log-store
       delegate_to: "{{ item }}"
       loop: "{{ groups['log_stores'] }}"
       run_once: true
@@ -22,7 +22,7 @@
 
     - name: Start both log stores
       ansible.builtin.systemd_service:
-        name: loki
+        name: log-store
         state: started
       delegate_to: "{{ item }}"
       loop: "{{ groups['log_stores'] }}"

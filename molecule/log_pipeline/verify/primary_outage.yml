@@ -1,11 +1,11 @@
 ---
 - name: Kill the primary log store
-  hosts: loki-1
+  hosts: opensearch
   gather_facts: false
   become: true
   tasks:
-    - name: Kill Loki
-      ansible.builtin.command: systemctl kill --signal=KILL loki
+    - name: Kill OpenSearch
+      ansible.builtin.command: systemctl kill --signal=KILL log-store
       changed_when: true
 
 - name: Verify that the secondary gets new lines immediately
@@ -39,7 +39,7 @@
       failed_when: __primary.backends.primary.found
 
 - name: Restore the primary log store
-  hosts: loki-1
+  hosts: opensearch
   gather_facts: false
   become: true
   tasks:
@@ -47,9 +47,9 @@
       ansible.builtin.pause:
         seconds: 8
 
-    - name: Start Loki
+    - name: Start OpenSearch
       ansible.builtin.systemd_service:
-        name: loki
+        name: log-store
         state: started
 
 - name: Verify that the primary gets the missing line

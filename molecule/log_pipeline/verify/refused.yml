@@ -5,15 +5,15 @@
   any_errors_fatal: true
   become: true
   vars:
-    valid_primary: {type: loki, host: loki-1, port: 3443, ca_file: "{{ lab_ca_on_host }}", token_env: PRIMARY_TOKEN}
+    valid_primary: {type: opensearch, host: opensearch, port: 3443, user: fluent-bit, ca_file: "{{ lab_ca_on_host }}", token_env: PRIMARY_TOKEN}
     # A part of the expected message for each case.
     cases:
-      - {name: an unknown type, secondary: {type: gopher, host: loki-2, port: 3443}, error: "has the unknown type 'gopher'"}
-      - {name: a missing token, secondary: {type: loki, host: loki-2, port: 3443, token_env: NOT_GIVEN}, error: "NOT_GIVEN, which is not set"}
-      - {name: the same backend twice, secondary: {type: loki, host: "{{ hostvars['loki-1'].ansible_host }}", port: 3443}, error: have the same address}
-      - {name: a missing CA file, secondary: {type: loki, host: loki-2, port: 3443, ca_file: /etc/ssl/no-such.pem}, error: /etc/ssl/no-such.pem}
-      - {name: an invalid label, secondary: {type: loki, host: loki-2, port: 3443, labels: {no-label: x}}, error: "label 'no-label'"}
-      - {name: the push path of Loki, secondary: {type: http, host: loki-2, port: 3443, uri: /loki/api/v1/push}, error: Use the loki type}
+      - {name: an unknown type, secondary: {type: gopher, host: loki, port: 3443}, error: "has the unknown type 'gopher'"}
+      - {name: a missing token, secondary: {type: loki, host: loki, port: 3443, token_env: NOT_GIVEN}, error: "NOT_GIVEN, which is not set"}
+      - {name: the same backend twice, secondary: {type: loki, host: "{{ hostvars['opensearch'].ansible_host }}", port: 3443}, error: have the same address}
+      - {name: a missing CA file, secondary: {type: loki, host: loki, port: 3443, ca_file: /etc/ssl/no-such.pem}, error: /etc/ssl/no-such.pem}
+      - {name: an invalid label, secondary: {type: loki, host: loki, port: 3443, labels: {no-label: x}}, error: "label 'no-label'"}
+      - {name: the push path of Loki, secondary: {type: http, host: loki, port: 3443, uri: /loki/api/v1/push}, error: Use the loki type}
   tasks:
     - name: Read the state before the refused deployments
       ansible.builtin.include_tasks: ../tasks/read_state.yml

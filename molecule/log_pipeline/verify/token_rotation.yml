@@ -18,8 +18,8 @@
         mode: "0600"
       delegate_to: "{{ item.host }}"
       loop:
-        - {host: loki-1, old: ["{{ lab_tokens.first }}"]}
-        - {host: loki-2, old: []}
+        - {host: opensearch, old: ["{{ lab_tokens.first }}"]}
+        - {host: loki, old: []}
       run_once: true
       no_log: true
 
@@ -28,7 +28,7 @@
         seconds: 2
 
     - name: Count the lines in each log store
-      ansible.builtin.command: python3 /etc/gate/complete.py token {{ inventory_hostname }}
+      ansible.builtin.command: python3 /etc/gate/complete.py {{ item }} token {{ inventory_hostname }}
       delegate_to: "{{ item }}"
       loop: "{{ groups['log_stores'] }}"
       changed_when: false
@@ -39,7 +39,7 @@
         seconds: 5
 
     - name: Count the lines in each log store again
-      ansible.builtin.command: python3 /etc/gate/complete.py token {{ inventory_hostname }}
+      ansible.builtin.command: python3 /etc/gate/complete.py {{ item }} token {{ inventory_hostname }}
       delegate_to: "{{ item }}"
       loop: "{{ groups['log_stores'] }}"
       changed_when: false
@@ -69,7 +69,7 @@
         content: "{{ lab_read_token }}\n{{ lab_tokens.second }}\n"
         dest: /etc/gate/tokens
         mode: "0600"
-      delegate_to: loki-1
+      delegate_to: opensearch
       run_once: true
       no_log: true
 

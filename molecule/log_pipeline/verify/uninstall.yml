@@ -6,8 +6,8 @@
   become: true
   tasks:
     - name: Kill the secondary log store
-      ansible.builtin.command: systemctl kill --signal=KILL loki
-      delegate_to: loki-2
+      ansible.builtin.command: systemctl kill --signal=KILL log-store
+      delegate_to: loki
       run_once: true
       changed_when: true
 
@@ -62,9 +62,9 @@
   tasks:
     - name: Start the secondary log store
       ansible.builtin.systemd_service:
-        name: loki
+        name: log-store
         state: started
-      delegate_to: loki-2
+      delegate_to: loki
       run_once: true
 
     - name: Deploy Fluent Bit
