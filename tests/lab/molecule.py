@@ -28,7 +28,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
-from .binaries import vault_binary
+from .binaries import missing_vault, vault_binary
 from .fluent_bit import WHERE_FROM, fluent_bit_binary, portable_fluent_bit
 from .hosts import Hosts, agent_venv, debs, sweep, wheels
 from .lab import Lab
@@ -229,7 +229,7 @@ def _no_fluent_bit() -> str:
 
 
 SCENARIOS = {
-    "default": Scenario(("vault-1", "vault-2", "vault-3"), _vault_mounts, vault_inventory),
+    "default": Scenario(("vault-1", "vault-2", "vault-3"), _vault_mounts, vault_inventory, missing_vault),
     "host_detection": Scenario(
         ("app-1", "app-2"), lambda _directory: {_ROOT / "molecule" / "host_detection" / "files": "/srv/lab"}, _detection
     ),
