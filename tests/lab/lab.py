@@ -142,7 +142,12 @@ class Lab:
         }
         groups = {
             # The recovery also runs on localhost, which is only in the group all.
-            "all": {"vars": {"vault_recovery_ca_cert": str(cluster.ca_file)}},
+            "all": {
+                "vars": {
+                    "vault_recovery_ca_cert": str(cluster.ca_file),
+                    "vault_recovery_generate_root_enabled": cluster.opens_generate_root,
+                }
+            },
             "vault": {"hosts": hosts, "vars": nodes},
         }
         file = cluster.directory / "inventory.json"

@@ -141,6 +141,11 @@ class VaultCluster:
             write_private(node.config_file, json.dumps(config, indent=2).encode())
 
     @property
+    def opens_generate_root(self):
+        """Whether the configuration has to allow a root token from key shares, as Vault 1 does by default."""
+        return self.server.product == "Vault" and not self.server.version.startswith("1.")
+
+    @property
     def addresses(self) -> list[str]:
         """The API address of every node."""
         return [node.address for node in self.nodes]
@@ -320,6 +325,7 @@ class VaultCluster:
             # OpenBao has no mlock, and 2.7 warns about the field. Its standbys answer reads, and after a restore they
             # still use the old mounts (docs/reference/limitations.md).
             **({"disable_mlock": True} if self.server.product == "Vault" else {"disable_standby_reads": True}),
+            **({"enable_unauthenticated_access": ["generate-root"]} if self.opens_generate_root else {}),
             "log_level": "info",
             "storage": {
                 "raft": {

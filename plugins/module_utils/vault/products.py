@@ -40,7 +40,7 @@ The leader removes a declared audit device that has no stanza in the leader's co
 """
 
 COMPATIBLE_PRODUCTS = {((VAULT, (1, 14)), (OPENBAO, (2, 6)))}
-"""Pairs of source and target versions for which `make compat` tests a restore from one product to the other."""
+"""Pairs of source and target versions for which a restore from one product to the other is known to work."""
 
 ROOT_NAMESPACE_PATH = re.compile(
     r"/?v1/sys/(audit|config/state|generate-root|health|init|leader|seal-status|step-down|storage|unseal)(/|$)"
