@@ -4,8 +4,16 @@ all:
   vars:
     lab_ca_on_host: /etc/ssl/lab-ca.pem
     log_pipeline_backends:
-      - {name: primary, type: opensearch, url: "https://{{ hostvars['opensearch'].ansible_host }}:3443", ca_cert: "{{ lab_ca_file }}", token: "{{ lab_read_token }}"}
-      - {name: secondary, type: loki, url: "https://{{ hostvars['loki'].ansible_host }}:3443", ca_cert: "{{ lab_ca_file }}", token: "{{ lab_read_token }}"}
+      - name: primary
+        type: opensearch
+        url: "https://{{ hostvars['opensearch'].ansible_host }}:3443"
+        ca_cert: "{{ lab_ca_file }}"
+        token: "{{ lab_read_token }}"
+      - name: secondary
+        type: loki
+        url: "https://{{ hostvars['loki'].ansible_host }}:3443"
+        ca_cert: "{{ lab_ca_file }}"
+        token: "{{ lab_read_token }}"
 apps:
   vars:
     fluent_bit_binary: /srv/fluent-bit/fluent-bit
