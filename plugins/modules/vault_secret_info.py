@@ -29,6 +29,8 @@ options:
   path:
     description:
       - Paths of the secrets, including the mount, as for C(vault kv get) and C(vault read).
+      - Do not percent-encode a path. Characters such as C(#), C(?) and C(%) are part of the name. The module fails if a
+        path has the segment C(.) or C(..).
     type: list
     elements: str
     required: true

@@ -158,7 +158,7 @@ def test_log_backend_sends_no_token_to_a_plain_proxy(monkeypatch: pytest.MonkeyP
         assert backends.call_api(backends.Backend("a", "opensearch", url), "GET", "/") == {}
 
 
-@pytest.mark.parametrize("role_id", ["../../../seal", "%2e%2e/%2E%2E/seal"])
+@pytest.mark.parametrize("role_id", ["../../../seal", "./seal", "not-utf-8-\udcff"])
 def test_data_in_a_path_cannot_select_another_endpoint(vault: FakeVault, role_id: str) -> None:
     with pytest.raises(VaultConfigError, match="is not a valid path"):
         vault.client().request("POST", f"sys/locked-users/a/unlock/{role_id}")

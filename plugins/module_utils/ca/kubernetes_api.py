@@ -158,7 +158,10 @@ class KubernetesApi:
 
 
 def build_path(*segments: str) -> str:
-    """Return the path of a URL. A segment cannot add other segments or a query."""
+    """Return the path of a URL. A segment cannot add other segments or a query. Raises KubernetesError."""
+    # urllib3 resolves these segments, even if they are encoded.
+    if {".", ".."} & set(segments):
+        raise KubernetesError(f"Cannot request {'/'.join(segments):.200}: '.' and '..' are not valid Kubernetes names.")
     return "".join(f"/{quote(segment, safe='')}" for segment in segments)
 
 

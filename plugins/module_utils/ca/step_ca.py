@@ -18,6 +18,7 @@ import time
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Optional
+from urllib.parse import quote
 
 from ..host.ca_file import find_system_trust_store
 from ..host.deadline import finish_in_time
@@ -121,7 +122,7 @@ class StepCa:
                 )
             page = response.get("provisioners")
             entries += [entry for entry in page if isinstance(entry, dict)] if isinstance(page, list) else []
-            cursor = str(response.get("nextCursor") or "")
+            cursor = quote(str(response.get("nextCursor") or ""), safe="", errors="replace")
             if not cursor:
                 return entries
         raise CaError(

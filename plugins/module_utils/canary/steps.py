@@ -9,7 +9,6 @@ import re
 import time
 from collections.abc import Callable, Mapping
 from typing import Any, Optional
-from urllib.parse import quote
 
 from ..errors import CustodesError
 from ..host.untrusted import check_types
@@ -125,7 +124,7 @@ class Steps:
     def revoke_leases(self) -> None:
         """Revoke the leases. The ID is in the path, so that the audit log shows it and a policy can restrict it."""
         while self.leases:
-            self._client.request("POST", f"sys/leases/revoke/{quote(self.leases[0])}", json={"sync": True})
+            self._client.request("POST", f"sys/leases/revoke/{self.leases[0]}", json={"sync": True})
             self.leases = self.leases[1:]
 
     def revoke_token(self) -> None:

@@ -20,6 +20,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any
+from urllib.parse import quote
 
 from . import s3
 from .errors import LogsError
@@ -109,7 +110,8 @@ def apply_preset(alias: str, spec: Mapping[str, Any]) -> dict[str, Any]:
             raise LogsError(f"The {alias} output does not set {name}, which the preset {preset} requires.")
     merged = {**PRESETS[preset], **options}
     if "uri" in merged:
-        merged["uri"] = merged["uri"].replace("{dataset}", str(options.get("dataset", "")))
+        # Fluent Bit replaces ${NAME} with an environment variable.
+        merged["uri"] = merged["uri"].replace("{dataset}", quote(str(options.get("dataset", "")), safe="${}"))
     return merged
 
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from typing import Any, Protocol
+from urllib.parse import quote
 
 from .errors import HttpError, LogsError
 
@@ -88,13 +89,13 @@ def _includes(actual: Any, wanted: Any) -> bool:
 
 def verify(api: Api, product: str, index: str, name: str, sleep: Callable[[float], None]) -> None:
     """Raise LogsError unless the server reports that the policy `name` manages the backing index."""
-    actual = None
+    actual, segment = None, quote(index, safe="")
     for _attempt in range(ATTEMPTS):
         if product == "opensearch":
-            status = api("GET", f"/_plugins/_ism/explain/{index}").get(index) or {}
+            status = api("GET", f"/_plugins/_ism/explain/{segment}").get(index) or {}
             actual = status.get("index.plugins.index_state_management.policy_id")
         else:
-            actual = api("GET", f"/{index}/_ilm/explain")["indices"][index].get("policy")
+            actual = api("GET", f"/{segment}/_ilm/explain")["indices"][index].get("policy")
         if actual:
             break
         sleep(1)

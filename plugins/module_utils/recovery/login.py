@@ -9,7 +9,6 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
-from urllib.parse import quote
 
 from ..vault import approle
 from ..vault.client import VaultClient
@@ -63,7 +62,7 @@ def _create_secret_id(client: VaultClient, path: str) -> dict[str, Any]:
     accessor = (client.request("GET", "sys/auth").get("data") or {}).get(f"{mount}/", {}).get("accessor")
     if accessor:
         with suppress(VaultApiError, VaultConfigError):
-            client.request("POST", f"sys/locked-users/{accessor}/unlock/{quote(role_id)}")
+            client.request("POST", f"sys/locked-users/{accessor}/unlock/{role_id}")
     secret_id = _check_generated(client, "secret ID", approle.new_secret_id(client, mount, name))
     return {"auth_method": "approle", "mount_point": mount, "role_id": role_id, "secret_id": secret_id}
 

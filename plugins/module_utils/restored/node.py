@@ -21,7 +21,6 @@ from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple, Union
-from urllib.parse import quote
 
 from ..errors import CustodesError
 from ..host.paths import open_file, open_for_reading, remove_file
@@ -114,7 +113,7 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
         # The copy would enforce the rate limits of its origin. The login may lack the permission to remove them.
         for quota in info.passport["quotas"]:
             with suppress(VaultError):
-                node.client.request("DELETE", f"sys/quotas/rate-limit/{quote(quota)}")
+                node.client.request("DELETE", f"sys/quotas/rate-limit/{quota}")
         yield Restored(node.client, snapshot, seconds)
 
 

@@ -13,7 +13,6 @@ import threading
 import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
-from urllib.parse import quote
 
 from ..host.untrusted import DataError, check_types
 from ..times import parse_time
@@ -108,8 +107,9 @@ class Cluster:
     def read(self, path: str, query: str = "", schema: Any = dict) -> Optional[dict[str, Any]]:
         """Return the ``data`` at a path, or None if there is none. For `schema` see `check_types`."""
         try:
-            client, target = self._get_client(), quote(path) + query
-            data = (self._local.reader.get(target) or client.request("GET", target)).get("data")
+            client = self._get_client()
+            response = self._local.reader.get(path, query) or client.request("GET", path, params=query.lstrip("?"))
+            data = response.get("data")
             check_types(data, schema)
         except DataError as error:
             raise invalid_response_error("GET", path, self._client.connection.url, error) from error
@@ -121,7 +121,7 @@ class Cluster:
 
     def write(self, path: str, body: Mapping[str, Any]) -> dict[str, Any]:
         """Send a POST request, and return the ``data`` of the response."""
-        return dict(self._get_client().request("POST", quote(path), json=body).get("data") or {})
+        return dict(self._get_client().request("POST", path, json=body).get("data") or {})
 
     def read_mounts(self) -> dict[str, State]:
         """Return the UUID and the settings of each mount, by a path such as ``sys/mounts/secret``."""

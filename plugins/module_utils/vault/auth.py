@@ -12,7 +12,7 @@ from typing import Any, Optional
 from ..host.files import explain, read_secret
 from ..host.input_files import open_input
 from ..redaction import Redactor
-from .client import VaultClient
+from .client import VaultClient, encode_path
 from .errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
 from .products import read_variable
 
@@ -44,7 +44,9 @@ def _login_jwt(client: VaultClient, options: Options) -> None:
 
 
 def _login_userpass(client: VaultClient, options: Options) -> None:
-    client.hvac.auth.userpass.login(options["username"], options["password"], **_get_mount_args(options))
+    # Unlike its other logins, hvac's userpass login does not encode the mount and the user name (hvac 2.4.0).
+    path = f"/v1/auth/{options.get('mount_point') or 'userpass'}/login/{options['username']}"
+    client.hvac.adapter.login(encode_path(path), json={"password": options["password"]})
 
 
 def _login_ldap(client: VaultClient, options: Options) -> None:
@@ -61,7 +63,7 @@ def _login_cert(client: VaultClient, options: Options) -> None:
     # The transport already sends the client certificate with every request.
     mount = options.get("mount_point") or "cert"
     body = {"name": options["role_id"]} if options.get("role_id") else {}
-    client.hvac.adapter.login(f"/v1/auth/{mount}/login", json=body)
+    client.hvac.adapter.login(encode_path(f"/v1/auth/{mount}/login"), json=body)
 
 
 def _login_aws_iam(client: VaultClient, options: Options) -> None:

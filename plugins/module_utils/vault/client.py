@@ -7,6 +7,7 @@ hvac provides Vault's API. This transport adds safeguards for use during an inci
 
 - The operator's CA certificate overrides the environment.
 - It does not follow redirects, because hvac would send the token along.
+- It percent-encodes every path. Callers pass names as they are, and a query as ``params``.
 - Connecting and reading have separate timeouts.
 - It retries only requests that are safe to repeat.
 - Each type of error has its own advice for the operator.
@@ -20,7 +21,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any, Optional
-from urllib.parse import unquote
+from urllib.parse import quote, unquote
 
 from ..host.deadline import convert_parser_errors, finish_in_time, require_progress
 from ..host.untrusted import DataError, limit_response, restrict_session
@@ -53,6 +54,20 @@ else:
 SAFE_METHODS = frozenset({"GET", "HEAD", "LIST"})
 UPLOAD_STALL_TIMEOUT = 60.0
 """Timeout in seconds for a stalled upload. urllib3 applies the connection timeout while it sends a body."""
+
+
+def encode_path(path: str) -> str:
+    """Return a path as it appears in a URL. Raises VaultConfigError if no URL can express the path."""
+    # Parts of a path can come from a server, a snapshot or a manifest, and must not select another endpoint.
+    reason = "it has the segment '.' or '..'"
+    if not {".", ".."} & set(path.split("/")):
+        try:
+            return quote(path)
+        except UnicodeEncodeError:
+            reason = "it is not UTF-8 text"
+    raise VaultConfigError(
+        f"{path.removeprefix('/v1/')!r:.200} is not a valid path: {reason}. The request was not sent."
+    )
 
 
 class _Transport(JSONAdapter):  # type: ignore[misc]
@@ -93,16 +108,15 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
     def send(self, method: str, url: str, *, raise_exception: bool = True, **kwargs: Any) -> requests.Response:
         """Send a request, with retries if they are safe. Return the response.
 
+        `url` is a path that is not encoded.
         Raises VaultError. If raise_exception is False, the error is raised only when there is no response.
         """
-        method = method.upper()
-        # Parts of a path can come from a server, a snapshot or a manifest, and must not select another endpoint.
-        if {".", ".."} & set(unquote(url).split("/")):
-            raise VaultConfigError(f"{url.removeprefix('/v1/'):.200} is not a valid path. The request was not sent.")
+        method, target = method.upper(), encode_path(url)
+        url = url if url.isprintable() else target  # messages must not contain control characters
         if self._namespace and not ROOT_NAMESPACE_PATH.match(url):
             kwargs["headers"] = {**(kwargs.get("headers") or {}), "X-Vault-Namespace": self._namespace}
         hooks = limit_response(get_size_limit(url))
-        send = partial(RawAdapter.request, self, method, url, raise_exception=False, hooks=hooks, **kwargs)
+        send = partial(RawAdapter.request, self, method, target, raise_exception=False, hooks=hooks, **kwargs)
         timeout = kwargs.get("timeout", self._kwargs["timeout"])
         # Limit the total time of every request except an upload, whose duration depends on the size of the file.
         if hasattr(kwargs.get("data"), "read"):
@@ -145,6 +159,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         **kwargs: Any,
     ) -> Any:
         """Return the JSON of a response with status 200, otherwise the response. hvac calls this."""
+        url = unquote(url)  # hvac has encoded the path, and `send` encodes it again
         response = self.send(method, url, headers=headers, raise_exception=raise_exception, **kwargs)
         body = parse_body(response.content, method, url, self.endpoint) if response.status_code == 200 else None
         return response if body is None else body
@@ -208,7 +223,7 @@ class VaultClient:
         return VaultClient(replace(self.connection, url=url), self.token, self._sleep)
 
     def request(self, method: str, path: str, **kwargs: Any) -> dict[str, Any]:
-        """Send a request to ``/v1/<path>``.
+        """Send a request to ``/v1/<path>``. Do not encode `path`, and pass a query as ``params``.
 
         Return the JSON object of the response, or an empty dict if there is no body. Raises VaultError.
         """

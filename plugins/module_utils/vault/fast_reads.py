@@ -14,11 +14,11 @@ import os
 import ssl
 from contextlib import suppress
 from typing import Any, Optional
-from urllib.parse import unquote, urlsplit
+from urllib.parse import urlsplit
 
 from ..host.deadline import require_progress
 from ..host.untrusted import load_json, read_response
-from .client import VaultClient
+from .client import VaultClient, encode_path
 
 MAX_BYTES = 2**20
 
@@ -45,15 +45,19 @@ class FastReader:
                 )
                 self._connection = http.client.HTTPSConnection(url.netloc, timeout=options.timeout, context=context)
 
-    def get(self, path: str) -> Optional[dict[str, Any]]:
-        """Return the JSON object at ``/v1/<path>``, or None. After a failed connection, always return None."""
+    def get(self, path: str, query: str = "") -> Optional[dict[str, Any]]:
+        """Return the JSON object at ``/v1/<path><query>``, or None. After a failed connection, always return None.
+
+        Raises VaultConfigError if the path is not valid.
+        """
         connection = self._connection
-        if connection is None or {".", ".."} & set(unquote(path).split("/")):
+        if connection is None:
             return None
+        target = f"/v1/{encode_path(path)}{query}"
         try:
             if connection.sock is None and self._options.connect:
                 connection.sock = self._options.connect(self._options.timeout)
-            connection.request("GET", f"/v1/{path}", headers=self._headers)
+            connection.request("GET", target, headers=self._headers)
             response = connection.getresponse()
             require_progress(response, self._options.timeout)
             content = read_response(response, MAX_BYTES)

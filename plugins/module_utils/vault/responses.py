@@ -96,7 +96,7 @@ def parse_body(content: bytes, method: str, path: str, endpoint: str) -> dict[st
         body: dict[str, Any] = load_json(content, dict, max_bytes=MAX_RESPONSE_BYTES)
     except DataError:
         return None
-    path = path.lstrip("/").removeprefix("v1/").partition("?")[0]
+    path = path.lstrip("/").removeprefix("v1/")
     try:
         # Only a path below a mount has Vault's response format.
         check_types(body, {**_ENVELOPE, **SCHEMAS.get(path, {})} if "/" in path else dict)

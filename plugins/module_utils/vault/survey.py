@@ -8,7 +8,6 @@ from __future__ import annotations
 import time
 from dataclasses import replace
 from typing import Any
-from urllib.parse import quote
 
 from ..host.untrusted import DataError, check_types
 from .client import VaultClient
@@ -81,4 +80,4 @@ class Survey:
 
     def _request(self, method: str, path: str, **options: Any) -> dict[str, Any]:
         self._sleep(0)
-        return dict(self._client.request(method, quote(path), **options).get("data") or {})
+        return dict(self._client.request(method, path, **options).get("data") or {})

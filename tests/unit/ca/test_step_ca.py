@@ -78,12 +78,14 @@ def test_signing_request() -> None:
 def test_pagination_fails_if_a_cursor_repeats() -> None:
     session = Session(
         **{
-            "provisioners?limit=100": make_provisioner_page({"type": "ACME", "name": "acme"}, cursor="c1"),
-            "provisioners?limit=100&cursor=c1": make_provisioner_page(DRILL_PROVISIONER),
+            "provisioners?limit=100": make_provisioner_page({"type": "ACME", "name": "acme"}, cursor="c#1+"),
+            "provisioners?limit=100&cursor=c%231%2B": make_provisioner_page(DRILL_PROVISIONER),
         }
     )
     assert [provisioner["name"] for provisioner in make_client(session).provisioners()] == ["acme", "drill"]
-    session.responses["provisioners?limit=100&cursor=c1"] = make_provisioner_page(DRILL_PROVISIONER, cursor="c1")
+    session.responses["provisioners?limit=100&cursor=c%231%2B"] = make_provisioner_page(
+        DRILL_PROVISIONER, cursor="c#1+"
+    )
     with pytest.raises(CaError, match="more than 100 pages"):
         make_client(session).provisioners()
 

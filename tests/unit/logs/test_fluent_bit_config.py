@@ -132,6 +132,8 @@ def test_the_read_position_is_stored_by_path() -> None:
             {"name": "http", "uri": "/", "json_date_key": "dt", "header": "Authorization Bearer ${T}"},
         ),
         ({"preset": "axiom", "dataset": "hosts", "host": "api.eu.axiom.co"}, {"host": "api.eu.axiom.co"}),
+        ({"preset": "axiom", "dataset": "a#b/%"}, {"uri": "/v1/datasets/a%23b%2F%25/ingest"}),
+        ({"preset": "axiom", "dataset": "${SET}"}, {"uri": "/v1/datasets/${SET}/ingest"}),
     ],
 )  # fmt: skip
 def test_presets(preset: dict[str, Any], expected: dict[str, Any]) -> None:

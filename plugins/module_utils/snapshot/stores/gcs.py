@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from typing import Any, Optional
+from urllib.parse import quote
 
 from ...host.untrusted import load_json
 from ..errors import StoreError
@@ -42,6 +43,9 @@ class GcsStore(ObjectStore):
     def __init__(self, options: Mapping[str, Any]) -> None:
         super().__init__(options, f"gs://{options['bucket']}")
         self._checksums: dict[str, str] = {}
+        # The SDK encodes the name of an object, but not the name of the bucket.
+        if quote(options["bucket"], safe="") != options["bucket"]:
+            raise StoreError(f"The bucket of {self.label} is not a valid name. Use letters, digits, '-', '_' and '.'.")
         if "/cryptoKeyVersions/" in options.get("kms_key_id", ""):
             raise StoreError(f"The kms_key_id of {self.label} names a version. Use the name of the key itself.")
         try:

@@ -1,0 +1,40 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that a name cannot select another object in a URL. Vault's paths have an integration test."""
+
+from __future__ import annotations
+
+from unittest.mock import Mock
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.kubernetes_api import KubernetesError, build_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultApiError
+from unit.vault.fake import FakeVault, errors
+
+
+@pytest.mark.parametrize("name", [".", ".."])
+def test_kubernetes_dot_name_is_refused(name):
+    with pytest.raises(KubernetesError):
+        build_path("namespaces", name, "configmaps", "a")
+
+
+@pytest.mark.parametrize("bucket", ["vault#old", "vault/o/a", "vault?a", "v%61ult"])
+def test_gcs_bucket_with_url_characters_is_refused(bucket):
+    with pytest.raises(StoreError, match="not a valid name"):
+        open_store({"type": "gcs", "bucket": bucket})
+
+
+def test_backing_index_is_encoded():
+    api = Mock(return_value={"indices": {"a%41": {"policy": "p"}}})
+    retention.verify(api, "elasticsearch", "a%41", "p", Mock())
+    api.assert_called_once_with("GET", "/a%2541/_ilm/explain")
+
+
+def test_control_character_in_a_vault_path_does_not_reach_the_message():
+    vault = FakeVault().on("GET", "kv/a%1B", errors("invalid"), 400)
+    with pytest.raises(VaultApiError, match="kv/a%1B"):
+        vault.client().request("GET", "kv/a\x1b")
