@@ -6,8 +6,7 @@
     python3 simulated_loki.py --address 127.0.0.1 --port 3100 --data DIR [--cert FILE --key FILE]
 
 It serves push (JSON, also with gzip), query_range, /ready, and a request counter in /metrics. A query is a stream
-selector with line filters, and may end with a line_format that only removes text. A request that needs more than
-this gets the status 400.
+selector with line filters. A request that needs more than this gets the status 400.
 
 Not simulated: tenants, protobuf, OTLP, structured metadata, the rate limit of a single stream, a busy query queue, and
 the delay before old lines become visible.
@@ -54,8 +53,7 @@ NAME = r"[a-zA-Z_][a-zA-Z0-9_]*"
 STRING = r'`[^`]*`|"(?:[^"\\]|\\["\\nt])*"'
 MATCHER = rf"\s*({NAME})\s*(=~|!~|!=|=)\s*({STRING})\s*"
 FILTER = rf"\s*(\|=|\|~|!=|!~)\s*({STRING})"
-REMOVAL = r'\s*\| line_format `\{\{ regexReplaceAll "(?P<remove>[\w{},+]+)" __line__ "" \}\}`'
-QUERY = re.compile(rf"\s*\{{(?P<selector>{MATCHER}(?:,{MATCHER})*)\}}(?P<filters>(?:{FILTER})*)(?:{REMOVAL})?\s*")
+QUERY = re.compile(rf"\s*\{{(?P<selector>{MATCHER}(?:,{MATCHER})*)\}}(?P<filters>(?:{FILTER})*)\s*")
 NOT_PORTABLE = re.compile(r"\(\?(?!:|i\))|\\[^dswDSWbnt\W]|\[:|[*+?}]\+|\{,")
 """Syntax that Python's regular expressions and Loki's (RE2) may not share."""
 
@@ -96,14 +94,14 @@ def build_test(operator: str, literal: str, *, whole: bool) -> Test:
 
 
 def parse_query(query: str) -> tuple[list[tuple[str, Test]], list[Test], re.Pattern[str] | None]:
-    """Return the label matchers and the line filters of a query, and the text that it removes from the lines."""
+    """Return the label matchers and the line filters of a query."""
     if not (parts := QUERY.fullmatch(query)):
         raise RefusedError(f"parse error: the simulation supports only a stream selector and line filters: {query}")
     matchers = [(name, build_test(*rest, whole=True)) for name, *rest in re.findall(MATCHER, parts["selector"])]
     if all(test("") for _name, test in matchers):
         raise RefusedError("parse error: a query needs at least one matcher that does not match an empty value")
     filters = [build_test(*found, whole=False) for found in re.findall(FILTER, parts["filters"])]
-    return matchers, filters, compile_pattern(parts["remove"]) if parts["remove"] else None
+    return matchers, filters
 
 
 def parse_number(parameters: dict[str, str], name: str, default: int) -> int:
@@ -237,7 +235,7 @@ class Store:
         """Return the response of query_range."""
         if unknown := parameters.keys() - {"query", "start", "end", "limit", "direction"}:
             raise RefusedError(f"the simulation does not support the parameters {sorted(unknown)}")
-        matchers, filters, removal = parse_query(parameters.get("query", ""))
+        matchers, filters = parse_query(parameters.get("query", ""))
         end = parse_number(parameters, "end", time.time_ns())
         start, limit = parse_number(parameters, "start", end - HOUR), parse_number(parameters, "limit", 100)
         if (direction := parameters.get("direction", "backward").lower()) not in ("forward", "backward"):
@@ -251,7 +249,7 @@ class Store:
         def read(labels: Labels) -> Iterator[tuple[int, str, Labels]]:
             for stamp, line in self._streams[labels].between(start, end, backward):
                 if all(test(line) for test in filters):
-                    yield stamp, removal.sub("", line) if removal else line, labels
+                    yield stamp, line, labels
 
         selected = [one for one in self._streams if all(test(dict(one).get(name, "")) for name, test in matchers)]
         rows = list(itertools.islice(heapq.merge(*map(read, selected), reverse=backward), limit))

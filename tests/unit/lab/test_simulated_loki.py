@@ -56,7 +56,6 @@ def test_a_query_selects_filters_and_limits(loki):
     assert lines(loki, query='{service_name=~"a.*"}', direction="forward", limit=2) == ["a1", "b1"]
     assert lines(loki, query='{job=~"a"} |~ `[ab]1|d` != "d"') == ["a1"]
     assert lines(loki, query='{job=~".+", job!="ab"} |= `.`') == ["c."]
-    assert lines(loki, query='{job="ab"} | line_format `{{ regexReplaceAll "b{1,}" __line__ "" }}`') == ["1"]
 
 
 def test_lines_survive_a_kill_and_only_exact_duplicates_are_dropped(loki):
