@@ -19,6 +19,7 @@ action_groups:
     - vault_pods_peers_json
     - vault_pods_restart
     - vault_quorum_preflight
+    - vault_raft_promote
     - vault_raft_restore
     - vault_raft_snapshot
     - vault_recovery_login
@@ -47,6 +48,8 @@ plugin_routing:
     vault_pods_lock:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_quorum_preflight:
+      action_plugin: custodes.security_dr.vault_cluster_info
+    vault_raft_promote:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_raft_restore:
       action_plugin: custodes.security_dr.vault_cluster_info

@@ -38,7 +38,8 @@ options:
       - V(unsealed) waits until every node is initialized and unsealed.
       - V(serving) waits until every node serves requests for secrets and the cluster has exactly one leader.
       - V(redundant) waits until every node is a healthy voter, so that the cluster tolerates the loss of a node. This
-        state requires authentication. Permanent non-voters do not have to become voters.
+        state requires authentication. Permanent non-voters do not have to become voters. If one still has a vote, that
+        vote does not count, because autopilot will demote the node.
     type: str
     choices: [reachable, unsealed, serving, redundant]
   wait_timeout:

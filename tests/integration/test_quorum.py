@@ -17,6 +17,7 @@ from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.playbook import FORKED_MODULES, Origin, Playbook, accessors, make_origin
 from lab.processes import wait_for
+from lab.seed import seed
 from lab.vault import VaultNode
 
 STEPS = [
@@ -261,3 +262,57 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible
     for node in cluster.nodes:
         [backup] = node.data.glob("custodes-backup-*")
         assert (backup / "vault.db").is_file(), node.name
+
+
+@pytest.mark.openbao
+def test_promoted_non_voters_stay_voters(lab: Lab, tmp_path: Path) -> None:
+    cluster = lab.cluster("second-site", nodes=4, awskms=False, start=False)
+    lost, *survivors = cluster.nodes
+    for node in survivors:
+        config = json.loads(node.config_file.read_text())
+        config["storage"]["raft"]["retry_join_as_non_voter"] = True
+        node.config_file.write_text(json.dumps(config))
+    cluster.start()
+    cluster.initialize(shares=1, threshold=1, wait_voters=False)
+    cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
+    seeded = seed(cluster, None)
+    inventory = lab.inventory(cluster)
+    index = lost.client().sys.read_leader_status()["raft_committed_index"]
+    wait_for(
+        "the non-voters have the canary",
+        lambda: all(node.client().sys.read_leader_status()["raft_applied_index"] >= index for node in survivors),
+    )
+    lost.kill()
+
+    def playbook(name, **login):
+        variables = {
+            "vault_quorum_lost": ["vault-1"],
+            "vault_quorum_directory": str(tmp_path / name),
+            "vault_recovery_key_shares": cluster.keys,
+            "vault_recovery_auth": login,
+            "vault_recovery_canaries": [seeded.canary],
+        }
+        return Playbook(variables, tmp_path / name, inventory, name="playbooks/recover_vault_quorum.yml")
+
+    role = seeded.recovery
+    denied = playbook("denied", auth_method="approle", role_id=role.role_id, secret_id=role.secret_id)
+    interrupted = denied.start()
+    interrupted.wait_for_task("Wait until the survivors have elected a leader and serve requests")
+    interrupted.kill_all()
+    wait_for("autopilot has demoted the survivors", lambda: cluster.voters() == 1)
+    # Both logins resume the same interrupted recovery.
+    shutil.copytree(tmp_path / "denied", tmp_path / "allowed")
+
+    result = denied.run()
+    assert (result.rc, result.record["redundant"]) == (0, False), result.output
+    assert all(f"bao operator raft promote {node.name}" in result.flat_output for node in survivors), result.output
+
+    result = playbook("allowed", token=cluster.root_token).run()
+    assert result.rc == 0, result.output
+    state = cluster.client().read("sys/storage/raft/autopilot/state")["data"]
+    # Autopilot demotes the nodes of any other type.
+    assert {name: server["node_type"] for name, server in state["servers"].items()} == {
+        node.name: "voter" for node in cluster.nodes
+    }
+    assert (cluster.voters(), result.record["redundant"]) == (4, True)
+    cluster.stop()

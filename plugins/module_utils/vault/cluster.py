@@ -164,8 +164,14 @@ def unmet_conditions(state: ClusterState, goal: str) -> list[str]:
             "the autopilot state cannot be read (this needs a token that can read sys/storage/raft/autopilot/state)"
         ]
     healthy, tolerance = state.autopilot["healthy"], state.autopilot["failure_tolerance"] or 0
-    voters = len(state.autopilot["voters"])
     non_voters = [server["id"] for server in state.autopilot["servers"] if server["node_type"] in PERMANENT_NON_VOTERS]
+    # After a restore or a peers.json, a permanent non-voter can have a vote. Autopilot counts that vote until it
+    # demotes the node: a follower within seconds, and the leader after the next election.
+    to_demote = [name for name in state.autopilot["voters"] if name in non_voters]
+    voters = len(state.autopilot["voters"]) - len(to_demote)
+    if to_demote and voters < 3:
+        advice = f"on OpenBao, run 'bao operator raft promote ID' for each of {', '.join(non_voters)} that has to vote"
+        return [f"autopilot will demote the permanent non-voters {', '.join(to_demote)} ({advice})"]
     expected_voters = len(state.nodes) - len(non_voters)
     if not healthy or voters < expected_voters or (expected_voters > 2 and tolerance < 1):
         note = f" (and the permanent non-voters {', '.join(non_voters)})" if non_voters else ""

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Operations on a node: initialize, unseal, step down.
+"""Operations on a node: initialize, unseal, step down, promote.
 
 Keys are only arguments and return values. Messages and exceptions never contain a key.
 """
@@ -18,9 +18,11 @@ from .errors import (
     VaultApiError,
     VaultAuthError,
     VaultConfigError,
+    VaultError,
     VaultPermissionError,
     VaultUnreachableError,
 )
+from .health import PERMANENT_NON_VOTERS, read_autopilot
 from .products import seal_type
 
 _MIGRATING = "does not match expected type"
@@ -227,3 +229,57 @@ def step_down(
                 "of the other nodes: at least one of them must be an unsealed voter."
             )
         sleep(0.1)
+
+
+def promote(
+    client: VaultClient,
+    node_ids: Sequence[str],
+    timeout: float,
+    check_mode: bool = False,
+    sleep: Callable[[float], None] = time.sleep,
+    monotonic: Callable[[], float] = time.monotonic,
+) -> list[str]:
+    """Remove nodes from OpenBao's stored list of permanent non-voters, and wait until autopilot reports that.
+
+    Autopilot demotes every node on that list, even if a peers.json has made it a voter. If the token cannot read the
+    autopilot state, the function sends the request for every node and does not wait.
+
+    Returns:
+        The IDs of the nodes that were on the list. In check mode without the autopilot state, all IDs.
+
+    Raises:
+        VaultError: a request failed, or autopilot did not report the change within `timeout` seconds.
+    """
+    promoted: list[str] = []
+    deadline = monotonic() + timeout
+    while True:
+        autopilot = read_autopilot(client)
+        types = {server["id"]: server["node_type"] for server in autopilot["servers"]} if autopilot else {}
+        listed = [name for name in node_ids if autopilot is None or types.get(name) in PERMANENT_NON_VOTERS]
+        if check_mode:
+            return listed
+        for name in listed:
+            try:
+                if name not in promoted:
+                    client.request("POST", "sys/storage/raft/promote", json={"server_id": name})
+                    promoted.append(name)
+            except VaultError as error:
+                if "server is not a non-voter" in str(error):
+                    continue
+                commands = "; ".join(f"bao operator raft promote {other}" for other in listed if other not in promoted)
+                raise VaultError(
+                    f"Cannot promote {name}: {str(error).rstrip('.')}. Promoted: {', '.join(promoted) or 'no node'}. "
+                    "If a node is a permanent non-voter, autopilot demotes it. With a token that has 'update' on "
+                    f"sys/storage/raft/promote, run: {commands}"
+                ) from None
+        # A new leader lists no nodes at first.
+        pending = [name for name in node_ids if name in listed or name not in types]
+        if autopilot is None or not pending:
+            return promoted
+        if monotonic() >= deadline:
+            raise VaultUnreachableError(
+                f"Autopilot does not list {', '.join(pending)} with the node type 'voter' after {timeout:g} s. "
+                f"Promoted: {', '.join(promoted) or 'no node'}. Compare the IDs with 'bao operator raft autopilot "
+                "state'."
+            )
+        sleep(0.2)

@@ -9,6 +9,7 @@
       action: verify
       product: "{{ __vault_quorum_plan.product }}"
       seal_type: "{{ __vault_quorum_plan.seal_type }}"
+      voters: "{{ __vault_quorum_plan.peers | rejectattr('non_voter') | map(attribute='id') | list }}"
   block:
     - name: Unseal the joining nodes if the seal is Shamir, and wait until they serve requests
       ansible.builtin.import_role:
@@ -28,7 +29,8 @@
         facts:
           redundant: false
         detail:
-          problem: "{{ __vault_quorum_plan.follow_ups | join(' ') }}"
+          # The summary shows only the last problem.
+          problem: "{{ (__vault_quorum_plan.follow_ups + [__vault_recovery_promotion.msg | default('')]) | select | join(' ') }}"
       when: __vault_quorum_plan.lost | difference(__vault_quorum_plan.to_rejoin) | length > 0
 
     - name: Write the recovery record

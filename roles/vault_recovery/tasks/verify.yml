@@ -140,12 +140,24 @@
               {{ (['whether the restore replaced the data (' ~ __vault_recovery_marker.problem ~ ')'] if __vault_recovery_marker.problem | default('') else [])
               + __vault_recovery_postcheck.unchecked | default(['all dependencies: ' ~ __vault_recovery_postcheck.msg | default('')]) }}
 
+    # Only a quorum recovery plans voters. OpenBao keeps its permanent non-voters in storage, which peers.json does not change.
+    - name: Promote the planned voters that are permanent non-voters
+      custodes.security_dr.vault_raft_promote:
+        url: "{{ __vault_recovery_nodes | first }}"
+        node_ids: "{{ __vault_recovery_plan.voters }}"
+      register: __vault_recovery_promotion
+      # The cluster serves requests, so a failure is only a warning in the record.
+      failed_when: false
+      when: __vault_recovery_plan.voters is defined and __vault_recovery_plan.product != 'Vault'
+
     - name: Wait until the cluster tolerates the loss of a node
       custodes.security_dr.vault_cluster_info:
         nodes: "{{ __vault_recovery_nodes }}"
         wait_for: redundant
-        # A token from a child namespace can never read the autopilot state, so the task does not wait in that case.
-        wait_timeout: "{{ 0 if (__vault_recovery_options | combine(vault_recovery_auth)).namespace else vault_recovery_redundancy_timeout }}"
+        # A token from a child namespace can never read the autopilot state, and waiting does not repair a failed promotion.
+        wait_timeout: >-
+          {{ 0 if (__vault_recovery_options | combine(vault_recovery_auth)).namespace or __vault_recovery_promotion.msg is defined
+          else vault_recovery_redundancy_timeout }}
       register: __vault_recovery_redundant
       # The secrets are already readable, so a timeout is only a warning in the record. A node without the restored keys
       # is a failure: that node forwards reads, but it can never become the leader.
@@ -158,10 +170,12 @@
         step: Tolerates the loss of a node
         directory: "{{ __vault_recovery_directory }}"
         facts:
-          redundant: "{{ __vault_recovery_tolerance | int > 0 }}"
+          redundant: "{{ __vault_recovery_tolerance | int > 0 and __vault_recovery_promotion.msg is not defined }}"
         detail:
-          problem: "{{ __vault_recovery_redundant.msg | default(__vault_recovery_voter_warning if __vault_recovery_tolerance | int == 0 else '') }}"
+          problem: "{{ __vault_recovery_promotion.msg | default(__vault_recovery_wait_problem) }}"
       vars:
+        __vault_recovery_wait_problem: >-
+          {{ __vault_recovery_redundant.msg | default(__vault_recovery_voter_warning if __vault_recovery_tolerance | int == 0 else '') }}
         __vault_recovery_tolerance: "{{ (__vault_recovery_redundant.autopilot | default({}, true)).failure_tolerance | default(0) }}"
         __vault_recovery_voters: "{{ (__vault_recovery_redundant.autopilot | default({}, true)).voters | default([]) }}"
         __vault_recovery_voter_warning: "the number of voters is {{ __vault_recovery_voters | length }}, and three are needed"

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import promote
 from unit.modules.runner import Runner, for_vault
 from unit.vault.fake import OTHER, SEAL, URL, Answer, FakeVault, RecordedRequest, errors, node, silent
 from unit.vault.shares import ROOT, SHARES, generating, sealed
@@ -205,6 +206,42 @@ class TestStepDown:
         vault.on("PUT", "sys/step-down", errors("permission denied"), 403)
         result = for_vault(capsys, "vault_step_down", token="hvs.theToken").fails()
         assert (result["error_type"], "sys/step-down" in result["msg"]) == ("VaultPermissionError", True)
+
+
+class TestPromote:
+    PATH = "sys/storage/raft/promote"
+    STATE = "sys/storage/raft/autopilot/state"
+
+    def simulate(self, vault, types):
+        def state(_request):
+            servers = {name: {"node_type": kind} for name, kind in types.items()}
+            return Answer(200, {"data": {"healthy": True, "servers": servers}})
+
+        def remove_from_list(request):
+            if types[request.json["server_id"]] == "voter":
+                return Answer(500, errors("1 error occurred:\n\t* server is not a non-voter\n\n"))
+            types[request.json["server_id"]] = "voter"
+            return Answer(204)
+
+        node(vault, URL, 200)
+        vault.clear("GET", self.STATE).on("GET", self.STATE, call=state).on("POST", self.PATH, call=remove_from_list)
+
+    def test_promotes_only_the_named_non_voters_once(self, vault, capsys):
+        types = {"a": "voter", "b": "non-voter", "c": "non-voter"}
+        self.simulate(vault, types)
+        for_vault(capsys, "vault_raft_promote", token="hvs.theToken", node_ids=["a", "b"]).check_and_apply_twice()
+        assert [request.json for request in vault.sent("POST", self.PATH)] == [{"server_id": "b"}]
+
+    def test_promotes_without_the_autopilot_state(self, vault):
+        types = {"a": "voter", "b": "non-voter"}
+        self.simulate(vault, types)
+        vault.clear("GET", self.STATE).on("GET", self.STATE, errors("permission denied"), 403)
+        assert promote(vault.client(token="hvs.theToken"), ["a", "b"], 0) == ["b"]
+
+    def test_fails_for_a_node_that_autopilot_does_not_list(self, vault, capsys):
+        self.simulate(vault, {"a": "voter"})
+        run = for_vault(capsys, "vault_raft_promote", token="hvs.theToken", node_ids=["typo"], wait_timeout=0)
+        assert "typo" in run.fails()["msg"]
 
 
 class TestAuditFile:

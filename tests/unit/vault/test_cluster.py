@@ -49,6 +49,11 @@ def autopilot(
     }
 
 
+def still_voting(voters, non_voters):
+    state = autopilot(voters=voters, others=("non-voter",) * non_voters)
+    return {**state, "voters": [server["id"] for server in state["servers"]]}
+
+
 HEALTHY_CLUSTER = ClusterState([ACTIVE, STANDBY, replace(STANDBY, url=THIRD)], [PEER] * 3, autopilot())
 
 
@@ -104,6 +109,9 @@ def test_no_goal_is_met_with_an_unreachable_node(goal: str) -> None:
             {"autopilot": autopilot(voters=1, tolerance=0, others=("voter", "non-voter"))},
             "1 of 2 voters (and the permanent non-voters o1)",
         ),
+        # Permanent non-voters that still vote.
+        ("redundant", {"autopilot": still_voting(0, 3)}, "o0, o1, o2"),
+        ("redundant", {"autopilot": still_voting(2, 1)}, "promote"),
         ("redundant", {"autopilot": autopilot(tolerance=0)}, "failure tolerance 0"),
         ("redundant", {"autopilot": autopilot(tolerance=None)}, "failure tolerance 0"),
     ],
@@ -119,6 +127,7 @@ def test_reports_the_missing_condition(goal: str, change: dict[str, Any], expect
         ("reachable", {"nodes": [SEALED, FRESH], "peers": None, "autopilot": None}),
         ("unsealed", {"nodes": [replace(STANDBY, leader_address=None)], "peers": None}),
         ("serving", {"peers": None, "autopilot": None}),
+        ("redundant", {"nodes": [*HEALTHY_CLUSTER.nodes, STANDBY], "autopilot": still_voting(3, 1)}),
         # A cluster of one or two nodes can never tolerate the loss of a node.
         ("redundant", {"nodes": [ACTIVE], "autopilot": autopilot(voters=1, tolerance=0)}),
         ("redundant", {"autopilot": autopilot(voters=2, tolerance=0, others=("non-voter",))}),
