@@ -22,6 +22,7 @@ action_groups:
     - vault_raft_promote
     - vault_raft_restore
     - vault_raft_snapshot
+    - vault_recovery_identity_info
     - vault_recovery_login
     - vault_recovery_marker
     - vault_recovery_postcheck

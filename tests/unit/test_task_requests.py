@@ -24,6 +24,7 @@ NEEDS_LOGIN = {
     "roles/ca_rotation/tasks/recover.yml": {"ca_issuer_info"},
     "roles/ca_rotation/tasks/retire.yml": {"ca_issuer"},
     "roles/dr_drill/tasks/finish.yml": {"drill_signature"},
+    "roles/vault_recovery/tasks/identify.yml": {"vault_recovery_identity_info"},
     "roles/vault_recovery/tasks/verify.yml": {
         "vault_secret_info",
         "vault_recovery_postcheck",

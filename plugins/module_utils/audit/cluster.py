@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, Optional
 from ..secrets.objects import Cluster
 from ..vault.audit import MARKER
 from ..vault.client import VaultClient
+from ..vault.cluster_name import read_cluster_name
 from ..vault.errors import VaultApiError, VaultConfigError, VaultPermissionError
 from ..vault.health import read_health
 from ..vault.products import OPENBAO
@@ -54,7 +55,7 @@ class RestoredCluster(Cluster):
         # The paths in the audit log start at the root namespace.
         super().__init__(VaultClient(replace(leader.connection, namespace=None), leader.token), rate)
         health = read_health(leader)
-        self.identity = {"name": health.cluster_name or "vault", "id": health.cluster_id}
+        self.identity = {"name": read_cluster_name(leader, health) or "vault", "id": health.cluster_id}
         self.program = "bao" if health.product == OPENBAO else "vault"
         self.own_token = self.read("auth/token/lookup-self", schema={"meta": dict}) or {}
         self.namespaces = [""]

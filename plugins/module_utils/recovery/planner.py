@@ -87,6 +87,7 @@ def plan_recovery(
         restore=restore,
         restore_keeps_keys=bool(journal and journal.data.get("restore_keeps_keys")),
         temporary_cluster_id=journal.data.get("temporary_cluster_id") if journal else None,
+        replaced_cluster_id=journal.data.get("replaced_cluster_id") if journal else None,
         restored_cluster_id=journal.data.get("restored_cluster_id") if journal else None,
         restored_sha256=(journal.data.get("snapshot") or {}).get("sha256") if journal and restore else None,
         recovered_cluster_id=last_record["cluster_id"]
@@ -116,6 +117,8 @@ def plan_recovery(
                 postcheck=None,
                 redundant=None,
                 temporary_cluster_id=None,
+                temporary_cluster_name=None,
+                replaced_cluster_id=None,
                 restored_cluster_id=None,
                 initializing=None,
             )

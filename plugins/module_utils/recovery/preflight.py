@@ -12,6 +12,7 @@ from typing import Any
 from ..snapshot.manifest import known_product, known_seal_type
 from ..snapshot.passport import get_passport
 from ..vault import generate_root
+from ..vault.cluster_name import choose_name
 from ..vault.products import common_product, parse_version, serves_reads_on_standby
 from .origin import FAILED, NOT_CHECKED, PASSED
 from .requirements import check_seal, check_space, check_version, login_problems, seal_startup_advice
@@ -50,6 +51,7 @@ class PlanInputs:
         restore: state of a previous run's restore: ``begun``, ``done`` or None.
         restore_keeps_keys: whether the snapshot of that restore has the same keys as the cluster that it replaces.
         temporary_cluster_id: ID of the cluster that a previous run initialized, or None if not recorded.
+        replaced_cluster_id: ID of the cluster whose data a previous run started to replace, or None if not recorded.
         restored_cluster_id: ID of the cluster after a previous run's restore, or None if not recorded.
         restored_sha256: checksum of the snapshot that a previous run restored.
         confirm: name of the cluster that the operator has approved for replacement.
@@ -72,6 +74,7 @@ class PlanInputs:
     restore: str | None = None
     restore_keeps_keys: bool = False
     temporary_cluster_id: str | None = None
+    replaced_cluster_id: str | None = None
     restored_cluster_id: str | None = None
     restored_sha256: str | None = None
     confirm: str = ""
@@ -269,7 +272,9 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
         return CONTINUE, None
     restore = inputs.restore
     origin = (inputs.snapshot.get("manifest") or {}).get("cluster_id")
-    expected_ids = {origin, inputs.temporary_cluster_id, inputs.restored_cluster_id} - {None}
+    expected_ids = {origin or inputs.replaced_cluster_id, inputs.temporary_cluster_id, inputs.restored_cluster_id} - {
+        None
+    }
     if expected_ids and _get_cluster_ids(initialized) - expected_ids:
         # The nodes do not have the data of the recorded restore: they are in a different cluster.
         restore = None
@@ -301,16 +306,17 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
             "sealed cluster is not possible. Unseal it and run the playbook again. If you do not need its data, stop "
             "Vault on every node, move each node's data aside, start Vault, and run the playbook again."
         )
-    names = sorted({node["cluster_name"] for node in initialized if node["cluster_name"]})
-    if len(names) > 1:
-        return None, f"The nodes belong to different clusters ({', '.join(names)}): correct vault_recovery_nodes."
-    name = names[0] if names else "vault"
+    names = [node["cluster_name"] for node in initialized if node["cluster_name"]]
     ids = sorted(_get_cluster_ids(initialized))
     if len(ids) > 1:
-        return None, (
-            f"The nodes belong to different clusters that are all named '{name}' (IDs {', '.join(ids)}). Fix the "
-            "list in vault_recovery_nodes."
+        members = "; ".join(
+            f"{node['url']} is in '{node['cluster_name'] or 'vault'}' with the ID {node['cluster_id']}"
+            for node in initialized
+            if node["cluster_id"]
         )
+        return None, f"The nodes belong to different clusters ({members}). Correct vault_recovery_nodes."
+    # The nodes of one cluster can report different names (see vault/cluster_name.py). Each of them confirms it.
+    name = inputs.confirm if inputs.confirm in names else choose_name(names) or "vault"
     if inputs.confirm == name and not ids:
         return None, (
             f"Cannot replace the cluster '{name}': no node reports its cluster ID. The playbook needs that ID to "
@@ -345,6 +351,13 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
             "data is correct, there is nothing to do. To replace the data with the snapshot, set "
             "vault_recovery_confirm to the name of the cluster. You then lose everything that was written since the "
             "snapshot."
+        )
+    if inputs.restore and not origin and not inputs.restored_cluster_id and not inputs.confirm:
+        return None, (
+            f"{initialized[0]['url']} holds the data of the cluster '{name}'. A previous run sent a snapshot, but this "
+            "run cannot confirm that the cluster has its data. If it has, run the playbook again with the same "
+            "snapshot, without check mode, and with a valid login in vault_recovery_auth or vault_recovery_key_shares. "
+            "To replace the data instead, set vault_recovery_confirm to the name of the cluster."
         )
     confirm_hint = f" (vault_recovery_confirm is '{inputs.confirm}')" if inputs.confirm else ""
     return None, (

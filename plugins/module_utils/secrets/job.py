@@ -32,6 +32,7 @@ from ..snapshot.stores.options import STORES_SPEC
 from ..text import escape_line
 from ..times import parse_time
 from ..vault.client import VaultClient
+from ..vault.cluster_name import read_cluster_name
 from ..vault.health import read_health
 from . import compare, replaced
 from .compare import ITEM_ERRORS, Difference, Selection
@@ -93,9 +94,10 @@ class Job:
         client: VaultClient
         with self.log_in() as client:
             health, token = read_health(client), client.request("GET", "auth/token/lookup-self").get("data") or {}
+            name = read_cluster_name(client, health)
         return {
             "cluster": {
-                "name": health.cluster_name or "vault",
+                "name": name or "vault",
                 "id": health.cluster_id,
                 "namespace": self.node.namespace,
             },

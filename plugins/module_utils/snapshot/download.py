@@ -16,6 +16,7 @@ from ..host.files import FileError, explain, new_file
 from ..host.paths import make_directory
 from ..vault.audit import read_declared_devices
 from ..vault.client import VaultClient
+from ..vault.cluster_name import read_cluster_name
 from ..vault.errors import VaultConfigError
 from ..vault.health import read_health
 from ..vault.products import detect_product, has_declarative_audit
@@ -63,7 +64,7 @@ def read_origin(leader: VaultClient) -> Origin:
     product = health.product or detect_product(version, {})
     audit_devices = read_declared_devices(leader) if has_declarative_audit(product, version) else None
     return Origin(
-        health.cluster_name,
+        read_cluster_name(leader, health),
         health.cluster_id,
         version,
         seal_type,

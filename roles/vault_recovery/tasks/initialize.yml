@@ -82,3 +82,5 @@
     directory: "{{ __vault_recovery_directory }}"
     facts:
       temporary_cluster_id: "{{ __vault_recovery_temporary_id }}"
+      temporary_cluster_name: "{{ __vault_recovery_temporary_cluster.nodes[0].cluster_name }}"
+  register: __vault_recovery_temporary_step

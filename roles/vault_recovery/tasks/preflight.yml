@@ -3,6 +3,13 @@
   ansible.builtin.include_tasks: origin.yml
   when: __vault_recovery_origin_urls | length > 0
 
+- name: Identify the cluster if a previous run ended before it recorded the restored ID
+  ansible.builtin.include_tasks: identify.yml
+  when:
+    - __vault_recovery_run.journal.restore | default('') in ['begun', 'done'] and not ansible_check_mode
+    - not __vault_recovery_origin_id and not __vault_recovery_run.journal.restored_cluster_id | default('')
+    - (__vault_recovery_run.journal.snapshot | default({}, true)).sha256 | default('') == __vault_recovery_chosen_snapshot.sha256
+
 - name: Plan the recovery
   ansible.builtin.import_tasks: plan.yml
 

@@ -1,9 +1,10 @@
 ---
-# There are three reasons to restart Vault after a restore:
+# There are four reasons to restart Vault after a restore:
 # - A standby that is a Raft peer during the restore can miss the restored keys, because of a race condition in Vault.
 # - A node that is not part of this recovery joins later. Nodes that still have the temporary cluster's Raft keys in
 #   memory reject that node with `tls: unrecognized name`.
 # - Standbys of OpenBao 2.5 and newer serve reads, and use the mounts from before the restore until they restart.
+# - Without cluster_name in the configuration, the first node reports the name of the temporary cluster until it restarts.
 # All nodes restart simultaneously, because a node that restarts alone loses its Raft connection if the cluster is less than a day old.
 - name: Check that every node has the restored keys and a leader
   custodes.security_dr.vault_cluster_info:
@@ -36,6 +37,9 @@
   # Use SSH instead of the play's local connection. If a node sets ansible_connection, that variable takes precedence.
   connection: ssh
   become: true
+  # A wrong name must not fail the recovery. The next steps fail if a node does not return.
+  ignore_errors: "{{ __vault_recovery_restart_reason == __vault_recovery_name_reason }}"
+  ignore_unreachable: "{{ __vault_recovery_restart_reason == __vault_recovery_name_reason }}"
   block:
     - name: Stop Vault on every node
       custodes.security_dr.hidden_command:
@@ -43,6 +47,7 @@
       delegate_to: "{{ item }}"
       loop: "{{ __vault_recovery_node_hosts }}"
       changed_when: true
+      register: __vault_recovery_stopped
 
     - name: Start Vault on every node
       custodes.security_dr.hidden_command:
@@ -68,6 +73,14 @@
         step: "Restart every node: {{ __vault_recovery_restart_reason }}"
         directory: "{{ __vault_recovery_directory }}"
       register: __vault_recovery_restart
+      when: __vault_recovery_stopped is not failed and __vault_recovery_stopped is not unreachable
+
+- name: Wait until the restarted nodes can be unsealed
+  custodes.security_dr.vault_cluster_info:
+    nodes: "{{ __vault_recovery_nodes }}"
+    wait_for: reachable
+    wait_timeout: "{{ vault_recovery_wait_timeout }}"
+  when: __vault_recovery_plan.seal_type | default('') == 'shamir' and __vault_recovery_keeps_temporary_name and __vault_recovery_can_restart
 
 # After a running cluster is restored to an older snapshot, a stale node may have the same mounts as the leader.
 # A comparison of the mounts would therefore not detect the stale node.

@@ -34,6 +34,8 @@
     directory: "{{ __vault_recovery_directory }}"
     facts:
       restore: begun
+      replaced_cluster_id: "{{ __vault_recovery_plan.cluster_id | default(none) }}"
+      restored_cluster_id: null
       restore_keeps_keys: >-
         {{ __vault_recovery_safety_snapshot.key_generation is defined
         and __vault_recovery_safety_snapshot.key_generation == __vault_recovery_chosen_snapshot.passport.key_generation }}

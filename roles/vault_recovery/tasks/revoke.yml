@@ -3,7 +3,9 @@
   custodes.security_dr.vault_token_revoke:
     url: "{{ __vault_recovery_nodes | first }}"
     token: "{{ item.token }}"
-  loop: "{{ [__vault_recovery_root | default({}), __vault_recovery_target_root | default({})] | selectattr('token', 'defined') }}"
+  loop: >-
+    {{ [__vault_recovery_root | default({}), __vault_recovery_target_root | default({}), __vault_recovery_identity_root | default({})]
+    | selectattr('token', 'defined') }}
   loop_control:
     label: root token
   no_log: true

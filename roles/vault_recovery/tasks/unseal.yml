@@ -31,9 +31,13 @@
     nodes: "{{ __vault_recovery_nodes }}"
     wait_for: serving
     wait_timeout: "{{ vault_recovery_wait_timeout }}"
+  register: __vault_recovery_serving
 
+# A sealed node reports no cluster ID. Without a manifest, a later run recognizes the restored cluster by this entry.
 - name: Record that every node is unsealed
   custodes.security_dr.vault_recovery_record:
     state: step
     step: Unseal every node
     directory: "{{ __vault_recovery_directory }}"
+    facts:
+      restored_cluster_id: "{{ __vault_recovery_serving.nodes | map(attribute='cluster_id') | select | first | default(none) }}"

@@ -91,13 +91,20 @@ __vault_recovery_has_late_joiners: "{{ __vault_recovery_excluded_nodes | length 
 __vault_recovery_restarted: >-
   {{ (__vault_recovery_restart is defined and __vault_recovery_restart is not skipped) or __vault_recovery_run.journal.restore | default('') == 'done' and
   __vault_recovery_run.journal.steps | selectattr('name', 'match', 'Restart every node') | length > 0 }}
+# The node that initialized the temporary cluster reports a generated name until it restarts. That restart is optional, and it
+# must precede the unseal and the canaries.
+__vault_recovery_keeps_temporary_name: >-
+  {{ (__vault_recovery_temporary_step.journal | default(__vault_recovery_run.journal)).temporary_cluster_name | default('', true)
+  is match('vault-cluster-[0-9a-f]{8}$') and __vault_recovery_canaries is not defined and not __vault_recovery_statefulset and not __vault_recovery_is_drill }}
+__vault_recovery_name_reason: a node still reports the name of the temporary cluster
 # Why Vault must restart on every node after the restore. Empty if no restart is needed.
 __vault_recovery_restart_reason: >-
   {{ 'a node missed the key change' if __vault_recovery_missed_keys
   else 'a node serves outdated data' if __vault_recovery_has_stale_node and __vault_recovery_plan.standby_reads | default(false)
   else '' if __vault_recovery_restarted
   else 'standby nodes still serve the old data' if __vault_recovery_plan.standby_reads | default(false)
-  else 'a node that was left out joins later' if __vault_recovery_has_late_joiners and __vault_recovery_plan.standby_reads is defined else '' }}
+  else 'a node that was left out joins later' if __vault_recovery_has_late_joiners and __vault_recovery_plan.standby_reads is defined
+  else __vault_recovery_name_reason if __vault_recovery_keeps_temporary_name else '' }}
 __vault_recovery_ca: "{{ lookup('ansible.builtin.file', __vault_recovery_ca_cert) if vault_recovery_ca_cert | length > 0 else '' }}"
 # Each response, with the host that sent the query.
 __vault_recovery_origin_responses: >-

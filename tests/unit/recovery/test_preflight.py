@@ -61,6 +61,7 @@ BASE_INPUTS = PlanInputs([fresh_node(URL), fresh_node(OTHER), fresh_node(THIRD)]
 STARTED: dict[str, Any] = {"restore": "begun"}
 KEYS: dict[str, Any] = {"has_init_file": True}
 SNAPSHOT_OF_ID_2 = {"snapshot": {**SNAPSHOT, "manifest": {**SNAPSHOT["manifest"], "cluster_id": "id-2"}}}
+RENAMED = [serving_node(name="temporary"), *({**serving_node(url), "http_status": 429} for url in (OTHER, THIRD))]
 
 
 def decide(nodes: list[dict[str, Any]], **facts: Any) -> Plan:
@@ -100,6 +101,8 @@ def decide(nodes: list[dict[str, Any]], **facts: Any) -> Plan:
         ([serving_node()], {**KEYS, "temporary_token_valid": False, "confirm": "prod"}, REPLACE),
         ([serving_node()], {**STARTED, "confirm": "prod"}, REPLACE),
         ([serving_node(name=None)], {"confirm": "vault"}, REPLACE),
+        (RENAMED, {"confirm": "prod"}, REPLACE),
+        (RENAMED, {"confirm": "temporary"}, REPLACE),
         ([sealed_node(), serving_node(OTHER)], {"confirm": "prod"}, REPLACE),
     ],
 )
@@ -135,14 +138,19 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         (
             [serving_node(), serving_node(OTHER, cluster_id="id-2")],
             {"confirm": "prod"},
-            "all named 'prod' (IDs id-1, id-2)",
+            f"{OTHER} is in 'prod' with the ID id-2",
         ),
         ([serving_node(cluster_id=None)], {"confirm": "prod"}, "no node reports its cluster ID"),
         (
-            [serving_node(), serving_node(OTHER, "test")],
+            [serving_node(), serving_node(OTHER, "test", "id-2")],
             {"confirm": "prod"},
-            "belong to different clusters (prod, test)",
+            "belong to different clusters",
         ),
+        (RENAMED, {}, "the data of the cluster 'prod'"),
+        # Without a manifest, only a recorded ID identifies the restored cluster.
+        ([serving_node()], {"restore": "done", "temporary_cluster_id": "id-0"}, "cannot confirm"),
+        ([serving_node()], {"restore": "done", "replaced_cluster_id": "id-0"}, "cannot confirm"),
+        ([serving_node()], {"restore": "done", "restored_cluster_id": "id-2"}, "To replace that data"),
         ([sealed_node()], {"init_file_empty": True}, "may hold data, do not wipe it. Instead, remove init.json"),
         (
             [serving_node()],
@@ -363,7 +371,6 @@ def test_random_situations_never_lose_unconfirmed_data(inputs: PlanInputs) -> No
     if not all(health["reachable"] for health in inputs.nodes):
         assert decision.action is None
     if decision.action == REPLACE:
-        assert {inputs.confirm} >= {name for name in names if name != "vault"}
         assert inputs.confirm in names
         assert inputs.restore != "done"
         assert decision.cluster_id
