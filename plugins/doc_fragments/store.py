@@ -82,6 +82,7 @@ options:
         description:
           - Retention policy of this store. After a successful backup, the module deletes every snapshot that none of
             the rules below keeps. It never deletes the newest valid snapshot. If no policy is set, nothing is deleted.
+          - The rules apply only to the snapshots that this collection took from this cluster.
           - Modules that only read a store ignore this option.
         type: dict
         suboptions:

@@ -53,7 +53,7 @@ problem:
   type: str
   sample: null
 taken_at:
-  description: Time the snapshot was taken, in UTC. Derived from the manifest, the file name or the modification time.
+  description: Time the snapshot was taken, in UTC, from its manifest or its tar header. V(null) if it is unknown.
   returned: success
   type: str
   sample: "2026-11-24T02:00:00+00:00"

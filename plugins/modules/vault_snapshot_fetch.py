@@ -98,7 +98,7 @@ store:
   type: str
   sample: s3://example-vault-snapshots/prod
 taken_at:
-  description: Time the snapshot was taken, in UTC.
+  description: Time the snapshot was taken, in UTC, from its manifest or its tar header. V(null) if it is unknown.
   returned: success
   type: str
   sample: "2026-11-23T02:00:00+00:00"

@@ -163,7 +163,7 @@ def test_modules_skip_damaged_snapshots(ansible: Ansible, real_snapshot: bytes, 
     good, cut, flipped = (directory / f"prod-2026112{day}T020000Z.snap" for day in (1, 2, 3))
     good.write_bytes(real_snapshot)
     cut.write_bytes(real_snapshot[:-100])
-    flipped.write_bytes(real_snapshot[:500] + bytes([real_snapshot[500] ^ 1]) + real_snapshot[501:])
+    flipped.write_bytes(real_snapshot[:-500] + bytes([real_snapshot[-500] ^ 1]) + real_snapshot[-499:])
     chosen, too_few, none, damaged, intact, missing = ansible.run(
         [
             task("vault_raft_snapshot_find", path=str(directory)),
@@ -176,7 +176,7 @@ def test_modules_skip_damaged_snapshots(ansible: Ansible, real_snapshot: bytes, 
     )
     assert (chosen["path"], chosen["verified"]) == (str(good), True)
     assert [entry["name"] for entry in chosen["rejected"]] == [flipped.name, cut.name]
-    assert chosen["taken_at"] == "2026-11-21T02:00:00+00:00"
+    assert chosen["taken_at"] == intact["taken_at"] != "2026-11-21T02:00:00+00:00"
     assert [too_few["error_type"], none["error_type"]] == [SnapshotError.__name__] * 2
     assert "Not tried: " in too_few["msg"]
     assert str(empty) in none["msg"]

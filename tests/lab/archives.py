@@ -10,13 +10,14 @@ import json
 import random
 import zlib
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Callable
 
 Entry = tuple[str, bytes]
 
 GZIP = 16 + zlib.MAX_WBITS
+WRITTEN_AT = 1764000000
 END_OF_TAR = bytes(1024)
 SEALED = b"\x0a\x9c\x01" + bytes(range(156)) + b"s"
 # The pool is longer than deflate's 32 KiB window, so that random slices do not compress.
@@ -31,10 +32,11 @@ class Member:
     data: Iterable[bytes]
     size: int
     type: bytes = b"0"
+    mtime: int = WRITTEN_AT
 
     def blocks(self) -> Iterator[bytes]:
         """Yield header, data and padding in the order of the archive."""
-        yield tar_header(self.name, self.size, self.type)
+        yield tar_header(self.name, self.size, self.type, self.mtime)
         written = 0
         for piece in self.data:
             written += len(piece)
@@ -47,7 +49,7 @@ def member(name: str, data: bytes, **header: Any) -> Member:
     return Member(name=name, data=[data], **{"size": len(data), **header})
 
 
-def tar_header(name: str, size: int, kind: bytes = b"0") -> bytes:
+def tar_header(name: str, size: int, kind: bytes = b"0", mtime: int = WRITTEN_AT) -> bytes:
     """Return a header block like Go's archive/tar, with a preceding extended header for 8 GiB and more."""
     if size >= 2**33:
         length = next(n for n in range(100) if n == len(f"{n} size={size}\n"))
@@ -58,7 +60,7 @@ def tar_header(name: str, size: int, kind: bytes = b"0") -> bytes:
         name.encode().ljust(100, b"\0"),
         b"0000600\0000000000\0000000000\0",
         b"%011o\0" % size,
-        b"%011o\0" % 1764000000,
+        b"%011o\0" % mtime,
         b" " * 8,
         kind,
         bytes(100),
@@ -181,6 +183,12 @@ def gzip(data: bytes, level: int = 6) -> bytes:
 def archive(parts: Iterable[Member] | None = None, end: bytes = END_OF_TAR) -> bytes:
     """Return a snapshot in memory, by default a valid one."""
     return gzip(tar(members() if parts is None else parts, end))
+
+
+def dated(written_at: float, index: int = 4711) -> bytes:
+    """Return a valid snapshot with this Unix time in its tar headers."""
+    state = b"".join(encode_entry(*entry) for entry in SMALL)
+    return archive(replace(part, mtime=int(written_at)) for part in members(state, meta_json(len(state), Index=index)))
 
 
 def write_archive(

@@ -29,11 +29,12 @@ def vault_result(record: Mapping[str, Any], file: str, attempts: int) -> Result:
     measured = {name: record[name] for name in ("rto_seconds", "rpo_seconds") if record[name] is not None}
     if (test := snapshot.get("restore_test")) and test["result"] == "passed":
         measured["restore_test_seconds"] = test["seconds"]
+    taken_at = snapshot["taken_at"] or "unknown age"
     return {
         "measured": record["rto_seconds"],
         "measurements": measured,
         "evidence": [
-            f"snapshot {os.path.basename(snapshot['path'])} of {snapshot['taken_at']}, SHA-256 {snapshot['sha256']}",
+            f"snapshot {os.path.basename(snapshot['path'])} of {taken_at}, SHA-256 {snapshot['sha256']}",
             f"{readable} of {len(canaries)} canary reads succeeded",
             f"{attempts} connection attempts from the DR cluster to production, all failed as required",
             *(f"not checked: {subject}" for subject in record.get("postcheck", {}).get("unchecked", ())),

@@ -104,6 +104,11 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
     source = describe(request.source)
     if not source["verified"]:
         raise SnapshotError(source["problem"])
+    if not source["taken_at"]:
+        raise SnapshotError(
+            f"Cannot date an escrow snapshot of {request.source}: no manifest or tar header has its time. Nothing was "
+            "started. Use another snapshot."
+        )
     if request.sha256 not in (None, source["sha256"]):
         raise SnapshotError(
             f"{request.source} has the SHA-256 {source['sha256']}, not {request.sha256}. Nothing was started. Find out "
@@ -217,7 +222,7 @@ def _create(
         with steps.step("Store the escrow snapshot and verify every copy"):
             # The name and taken_at come from the source snapshot, because the escrow snapshot has no newer data.
             recorded = datetime.fromisoformat(source["taken_at"]).astimezone(timezone.utc)
-            taken_at = min(recorded, time_in_name(request.source.name) or recorded)
+            taken_at = min(recorded, time_in_name(request.source.name) or recorded) if source["manifest"] else recorded
             manifest = {
                 **manifest,
                 # The name must differ from the source name, because `_store` deletes an unverified file of this name.

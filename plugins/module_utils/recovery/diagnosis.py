@@ -10,10 +10,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ..snapshot.manifest import known_dependencies
-from ..times import format_time, parse_time
 from ..vault.server_log import ADVICE
 from .report import RUNBOOK
-from .risks import audit_target, explain_key_shares
+from .risks import audit_target, describe_time, explain_key_shares
 
 POSSIBLE_CAUSES = (
     "Possible causes: an audit device cannot reach its directory, socket or syslog; the seal cannot use the snapshot's "
@@ -36,7 +35,7 @@ def explain_failure(problem: str, snapshot: Mapping[str, Any] | None, logs: Sequ
     if snapshot and _REFUSED_LOGIN.search(problem):
         return (
             "The restored cluster knows only the credentials and policies that existed at "
-            f"{format_time(parse_time(snapshot.get('taken_at')))}. Use an unexpired credential from before that "
+            f"{describe_time(snapshot)}. Use an unexpired credential from before that "
             f"time, or create one from the key shares with the playbook custodes.security_dr.recover_vault_login. "
             f"See docs/runbooks/disasters/vault-login-lost.md. Symptom: {problem}"
         )

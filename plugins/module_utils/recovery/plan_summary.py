@@ -64,6 +64,8 @@ def _describe_snapshot(snapshot: Mapping[str, Any], now: datetime) -> Iterator[s
     yield f"Snapshot: {location} (cluster {cluster})"
     if taken_at := snapshot.get("taken_at"):
         yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data written since then will be lost."
+    else:
+        yield "Taken: unknown. Data written since the snapshot will be lost."
     if test := snapshot.get("restore_test"):
         yield f"Restore test: {test['result']} at {test['tested_at']}. {test['problem']}".rstrip()
     if snapshot.get("verified") is False:

@@ -187,7 +187,12 @@ def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
     status = record["status"] + (caveat if record["status"] == RECOVERED else "")
     rows = [
         ("Status", status + (f": {record['problem']}" if record["problem"] else "")),
-        ("Snapshot", "{path}, taken {taken_at}".format(**snapshot) if snapshot["path"] else "no snapshot was chosen"),
+        (
+            "Snapshot",
+            f"{snapshot['path']}, taken {snapshot['taken_at'] or 'at an unknown time'}"
+            if snapshot["path"]
+            else "no snapshot was chosen",
+        ),
         ("Age of the snapshot (RPO)", _format_measurement(record, "rpo")),
         ("Recovery time (RTO)", _format_measurement(record, "rto")),
     ]

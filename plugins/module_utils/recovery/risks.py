@@ -88,12 +88,18 @@ def check_key_shares(snapshot: Mapping[str, Any], key_shares: Sequence[str]) -> 
         yield Risk("key_shares", f"The key shares do not unseal this snapshot. {explain_key_shares(snapshot)}", True)
 
 
+def describe_time(snapshot: Mapping[str, Any]) -> str:
+    """Return the time of a snapshot for a message, even if it is unknown."""
+    taken_at = parse_time(snapshot.get("taken_at"))
+    return format_time(taken_at) if taken_at else "the time of the snapshot"
+
+
 def explain_key_shares(snapshot: Mapping[str, Any]) -> str:
     """Return a message that explains which key shares a snapshot needs."""
     passport = get_passport(snapshot)
     return snapshot.get("rekey") or (
         f"The snapshot needs {passport['threshold']} of the {passport['shares']} key shares that were valid at "
-        f"{format_time(parse_time(snapshot.get('taken_at')))}. Possible causes: the cluster was rekeyed later, a share "
+        f"{describe_time(snapshot)}. Possible causes: the cluster was rekeyed later, a share "
         "is mistyped, or a share belongs to another cluster."
     )
 
@@ -226,7 +232,9 @@ def _check_leases(passport: Mapping[str, Any], expiry: Mapping[str, Any], taken_
         # A lease also ends when the token that created it expires, and the manifest does not record token expiry times.
         # So a snapshot older than LEASE_MARGIN stops the recovery even if no lease is known to be expired.
         # A date in the future also stops the recovery, because the age is then unknown.
-        age = f"is {duration(max(0, now - taken_at))} old" if taken_at - now <= LEASE_MARGIN else "has an unknown age"
+        age = (
+            f"is {duration(max(0, now - taken_at))} old" if 0 < taken_at <= now + LEASE_MARGIN else "has an unknown age"
+        )
         yield Risk(
             "leases",
             f"The snapshot {age} and lacks all later lease renewals. The restored "

@@ -18,11 +18,13 @@ import re
 import stat
 import tarfile
 import zlib
+from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Callable
 
-from ..host.untrusted import load_json
+from ..host.untrusted import MAX_TIME, load_json
 from .counts import EntryCounter
 from .errors import SnapshotCorruptError
 
@@ -34,6 +36,7 @@ METADATA_SIZE_LIMIT = 8192
 READ_SIZE = 256 * 1024
 INFLATE_SIZE = 512 * 1024
 
+_MAX_START_SIZE = 64 * 1024
 _BLOCK = tarfile.BLOCKSIZE
 _ZEROS = bytes(_BLOCK)
 _END = "the end"
@@ -49,7 +52,8 @@ class SnapshotInfo:
     ``index`` and ``term`` are the Raft index and term. ``version`` and ``snapshot_id`` are the Raft SnapshotVersion and
     ID. ``state_size`` and ``state_sha256`` describe state.bin. ``size`` (bytes) and ``sha256`` describe the stored
     archive. ``key_counts`` is the number of keys by prefix. ``sealed`` is True if the archive contains the sealed
-    checksums. ``passport`` has the fields of `passport.SCHEMA`.
+    checksums. ``passport`` has the fields of `passport.SCHEMA`. ``written_at`` is the Unix time at which the server
+    wrote the archive, from the first tar header, or 0 if it is unknown.
     """
 
     index: int
@@ -63,6 +67,7 @@ class SnapshotInfo:
     key_counts: dict[str, int]
     sealed: bool
     passport: dict[str, Any]
+    written_at: int = 0
 
     def to_dict(self) -> dict[str, Any]:
         """Return the fields as JSON-serializable values."""
@@ -80,6 +85,7 @@ class SnapshotReader:
         self._gzip = zlib.decompressobj(wbits=16 + zlib.MAX_WBITS)
         self._error: SnapshotCorruptError | None = None
         self._size = 0
+        self._written_at = 0
         self._magic = b""
         self._archive_hash = hashlib.sha256()
         self._state_hash = hashlib.sha256()
@@ -119,7 +125,19 @@ class SnapshotReader:
             key_counts=self._key_counts,
             sealed=SEALED in self._seen,
             passport=self._entries.passport.finish(),
+            written_at=self._written_at,
         )
+
+    def read_start(self, chunks: Iterable[bytes]) -> tuple[int, int]:
+        """Read only as far as meta.json, and return ``written_at`` and the Raft index. Each is 0 if it is unknown."""
+        # Small pieces keep damage further on from hiding the start.
+        pieces = (chunk[start : start + 64] for chunk in chunks for start in range(0, len(chunk), 64))
+        with suppress(SnapshotCorruptError):
+            for piece in pieces:
+                self.feed(piece)
+                if self._meta or self._size > _MAX_START_SIZE:
+                    break
+        return self._written_at, self._meta.get("Index", 0)
 
     def _guard(self, step: Callable[..., None], *args: bytes) -> None:
         if self._error:
@@ -231,6 +249,8 @@ class SnapshotReader:
             self._expect("the extended header of state.bin", header.size, self._handle_pax_header)
             return
         self._check_member(header, expected_name)
+        if header.name == META and 0 < header.mtime < MAX_TIME:
+            self._written_at = int(header.mtime)
         if header.name == STATE:
             self._expect_state(header.size if self._pax_size is None else self._pax_size)
             return

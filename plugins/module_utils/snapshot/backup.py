@@ -29,6 +29,7 @@ from .download import SNAPSHOT_API, file_name
 from .errors import ManifestError, RefusedError, SnapshotCorruptError, StoreError
 from .generations import MAX_REPORTED, describe_previous, read_generations
 from .manifest import Origin
+from .names import cluster_in_name
 from .pruning import delete_snapshots, select_expired
 from .settings import Destination
 from .stores.base import StoredSnapshot
@@ -215,6 +216,7 @@ class Upload:
     def prune(
         self,
         now: datetime,
+        cluster_id: str | None,
         own_names: Collection[str],
         forget: Callable[..., None] | None = None,
         newest: Collection[str] = (),
@@ -222,12 +224,15 @@ class Upload:
         """Pass the names from `select_expired` to `forget`, then delete these snapshots. A failure is a warning."""
         try:
             with isolate_store(self.store):
-                self.entries = self.store.list_snapshots()
+                self.entries = [copy.entry for copy in list_store(self.store)]
                 self.kept = len(self.entries)
                 if self._manifest and self._manifest["name"] not in {entry.name for entry in self.entries}:
                     raise StoreError("its listing lacks the new snapshot, so a recovery cannot find it either.")
                 if rule := self.destination.retention:
-                    expired = select_expired(self.store, self.entries, now, rule, own_names, self._warn_skipped, newest)
+                    expired = select_expired(
+                        self.store, self.entries, now, rule, cluster_id, own_names, self._warn_skipped, newest
+                    )
+                    self._warn_orphans(now, rule.max_age_days, expired)
                     if forget:
                         forget({entry.name for entry in expired})
                     for name in delete_snapshots(self.store, expired):
@@ -248,6 +253,21 @@ class Upload:
         if unknown := generations.get(None):
             self.warnings.append(
                 f"Cannot read {len(unknown)} manifests in {self.label}, such as {unknown[0].name}.json."
+            )
+
+    def _warn_orphans(self, now: datetime, max_age_days: float, expired: Collection[StoredSnapshot]) -> None:
+        """Report the old files that a failed backup may have left. Another program can use the same names."""
+        cluster = cluster_in_name(self._manifest.get("name", ""))
+        orphans = [
+            entry.name
+            for entry in self.entries
+            if cluster and cluster_in_name(entry.name) == cluster and not entry.has_manifest and entry not in expired
+            if (now - entry.taken_at) / timedelta(days=1) > max_age_days
+        ]
+        if orphans:
+            self.warnings.append(
+                f"{len(orphans)} old snapshots in {self.label} have no manifest, such as {orphans[0]}. Retention keeps "
+                "them, because their source is unknown. Delete them manually if you do not need them."
             )
 
     def _list_copies(self) -> list[Copy]:

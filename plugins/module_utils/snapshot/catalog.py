@@ -16,9 +16,10 @@ from ..errors import CustodesError
 from ..host.files import FileError
 from ..host.untrusted import DataError, parse_timestamp
 from ..text import escape_line
+from .archive import SnapshotReader
 from .errors import InvalidResponseError, ManifestError, RefusedError, StoreError
 from .ignored import describe_ignored
-from .names import time_in_name
+from .names import UNKNOWN_TIME, format_taken_at, time_in_name
 from .restore_tests import read_restore_test
 from .stores.base import Store, StoredSnapshot, check_name
 
@@ -32,7 +33,7 @@ MAX_NAME_DELAY = timedelta(minutes=5)
 """An operator can choose a snapshot's name. The time in that name may be at most this much later than the snapshot."""
 
 _MAX_COMPARED = 20
-"""Maximum number of manifests to read in each search for an older snapshot."""
+"""Maximum number of manifests or tar headers to read in each search for an older or a newer snapshot."""
 
 _MAX_REASON_LENGTH = 1000
 """Maximum number of characters to keep from the ``flagged`` field of a manifest."""
@@ -95,7 +96,9 @@ class Copy:
         return None
 
     def _read_older(self, entries: Iterable[StoredSnapshot]) -> Iterator[tuple[StoredSnapshot, dict[str, Any]]]:
-        older = (entry for entry in entries if entry.has_manifest and entry.taken_at < self.entry.taken_at)
+        older = (
+            entry for entry in entries if entry.has_manifest and UNKNOWN_TIME < entry.taken_at < self.entry.taken_at
+        )
         for entry in islice(older, _MAX_COMPARED):
             try:
                 manifest = Copy(self.store, entry).manifest()
@@ -133,11 +136,52 @@ def _get_recorded_time(manifest: Mapping[str, Any]) -> datetime | None:
         return time_in_name(manifest.get("name") or "")
 
 
-def correct_date(entry: StoredSnapshot, manifest: Mapping[str, Any] | None) -> StoredSnapshot:
-    """Return the entry. Prefer the manifest's time if the snapshot is flagged, or its name has no timestamp."""
-    trusts_name = time_in_name(entry.name) and not (manifest or {}).get("flagged")
-    recorded = None if trusts_name else _get_recorded_time(manifest or {})
-    return replace(entry, taken_at=min(recorded, entry.taken_at)) if recorded else entry
+def get_time(manifest: Mapping[str, Any] | None, written_at: int = 0) -> datetime:
+    """Return the time of a snapshot from its manifest, otherwise from its tar header, otherwise UNKNOWN_TIME."""
+    return _get_recorded_time(manifest or {}) or datetime.fromtimestamp(written_at, timezone.utc)
+
+
+def _date_by_header(store: Store, entry: StoredSnapshot) -> StoredSnapshot:
+    """Return the entry with the time and the Raft index from the start of its archive. Raises FileError."""
+    with isolate_store(store), store.reader(entry.name) as chunks:
+        written_at, index = SnapshotReader().read_start(chunks)
+    return replace(entry, taken_at=get_time(None, written_at), index=index)
+
+
+def _date_by_manifest(store: Store, entry: StoredSnapshot) -> StoredSnapshot:
+    """Return the entry with the time and the Raft index from its manifest, otherwise from its archive."""
+    with suppress(FileError):
+        manifest = store.read_manifest(entry.name) or {}
+        if recorded := _get_recorded_time(manifest):
+            return replace(entry, taken_at=recorded, index=manifest.get("index") or 0)
+    with suppress(FileError):
+        return _date_by_header(store, entry)
+    return entry
+
+
+def date_unverified(copies: Iterable[Copy], limit: int | None = None) -> list[Copy]:
+    """Return the copies without a manifest, newest first, with the times in their tar headers instead of their names.
+
+    Args:
+        limit: maximum number of copies to read and return, because each requires a request. The last names are read.
+    """
+    dated = []
+    failed: set[str] = set()
+    for copy in sorted((copy for copy in copies if not copy.entry.has_manifest), key=_order, reverse=True)[:limit]:
+        entry = replace(copy.entry, taken_at=UNKNOWN_TIME)
+        try:
+            if copy.store.label not in failed:
+                entry = _date_by_header(copy.store, entry)
+        except FileError as error:
+            # Do not wait for the timeout of a failed service once for each copy.
+            if limit is not None and not (isinstance(error, RefusedError) or may_affect_one_item(error)):
+                failed.add(copy.store.label)
+        dated.append(replace(copy, entry=entry))
+    return sorted(dated, key=_order, reverse=True)
+
+
+def _order(copy: Copy) -> tuple[datetime, int, str]:
+    return copy.entry.taken_at, copy.entry.index, copy.entry.name
 
 
 def affects_one_item(error: FileError) -> bool:
@@ -163,16 +207,17 @@ def isolate_store(store: Store) -> Iterator[None]:
 
 
 def list_store(store: Store, name: str | None = None) -> list[Copy]:
-    """Return the copies in one store, newest first. For `name`, see `list_copies`. Raises FileError."""
-    entries = []
+    """Return the copies in one store, newest first. For `name`, see `list_copies`. Raises FileError.
+
+    The timestamp in a name saves the request for the manifest, and `flag_if_misdated` checks it when the manifest is
+    read. Nothing checks the name of a copy without a manifest, so use `date_unverified` for its time.
+    """
     with isolate_store(store):
-        for entry in _list_or_look_up(store, name):
-            manifest = None
-            if entry.has_manifest and not time_in_name(entry.name):
-                with suppress(FileError):
-                    manifest = store.read_manifest(entry.name)
-            entries.append(correct_date(entry, manifest))
-    entries.sort(key=lambda entry: (entry.taken_at, entry.name), reverse=True)
+        entries = [
+            _date_by_manifest(store, entry) if entry.has_manifest and not time_in_name(entry.name) else entry
+            for entry in _list_or_look_up(store, name)
+        ]
+    entries.sort(key=lambda entry: (entry.taken_at, entry.index, entry.name), reverse=True)
     return [Copy(store, entry, entries) for entry in entries]
 
 
@@ -217,7 +262,7 @@ def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
 
 def list_unverified(copies: Iterable[Copy], after: datetime, now: datetime) -> list[dict[str, str]]:
     """Return a rejection for the newest copy that is dated after `after` and has no manifest, if there is one."""
-    newer = (copy for copy in copies if not copy.entry.has_manifest and after < copy.entry.taken_at <= now)
+    newer = (copy for copy in date_unverified(copies, _MAX_COMPARED) if after < copy.entry.taken_at <= now)
     problem = "it has no manifest, so it is used only if you request it by name"
     newest = max(newer, key=lambda copy: copy.entry.taken_at, default=None)
     return [{"name": newest.entry.name, "store": newest.store.label, "problem": problem}] if newest else []
@@ -229,7 +274,7 @@ def find_future_dated(entries: Iterable[StoredSnapshot], now: datetime) -> list[
 
 
 def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: bool = True) -> list[Copy]:
-    """Sort copies, newest first. Copies of the same snapshot keep their order.
+    """Sort copies, newest first. Copies of the same snapshot keep their order. Copies of unknown age come last.
 
     Args:
         verified_only: leave out copies without a manifest, which were never verified in their store.
@@ -239,9 +284,9 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
     index is higher than the index of the newest snapshot with a plausible date. Otherwise, it sorts last.
     """
     sorted_copies = [copy for copy in copies if copy.entry.has_manifest or not verified_only]
-    sorted_copies.sort(key=lambda copy: (copy.entry.taken_at, copy.entry.name), reverse=True)
+    sorted_copies.sort(key=_order, reverse=True)
     future = [copy for copy in sorted_copies if copy.entry.taken_at > now + MAX_CLOCK_SKEW]
-    past = sorted_copies[len(future) :]
+    past = [copy for copy in sorted_copies[len(future) :] if copy.entry.taken_at != UNKNOWN_TIME]
     if not future or not past:
         return sorted_copies
     index = next((value for value in map(_read_index, past) if value is not None), -1)
@@ -249,7 +294,7 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
     older: list[Copy] = []
     for copy in future:
         (newer if (_read_index(copy) or 0) > index else older).append(copy)
-    return [*newer, *past, *older]
+    return [*newer, *past, *older, *sorted_copies[len(future) + len(past) :]]
 
 
 def iter_valid_copies(
@@ -290,8 +335,7 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict
         FileError: no store can be read.
     """
     copies, unreachable = list_copies(stores)
-    unverified = [copy for copy in copies if not copy.entry.has_manifest]
-    unverified.sort(key=lambda copy: (copy.entry.taken_at, copy.entry.name), reverse=True)
+    unverified = date_unverified(copies, max(limit, _MAX_COMPARED))
     descriptions = [_describe(copy) for copy in [*sort_newest_first(copies, now), *unverified][: max(limit, 0)]]
     problems = {failure["store"]: failure["problem"] for failure in unreachable}
     newest = []
@@ -317,9 +361,8 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict
 def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datetime) -> list[str]:
     """Return one line for each copy, newest first. The name of a snapshot contains its cluster and its time."""
     rows = [["SNAPSHOT", "AGE", "SIZE", "SEAL", "STATUS", "STORE"]]
-    for snapshot in sorted(descriptions, key=lambda snapshot: snapshot["taken_at"], reverse=True):
-        days, minutes = divmod((now - datetime.fromisoformat(snapshot["taken_at"])) // timedelta(minutes=1), 24 * 60)
-        age = "future" if days < 0 else f"{days}d {minutes // 60}h" if days else f"{minutes // 60}h {minutes % 60}m"
+    for snapshot in sorted(descriptions, key=lambda snapshot: snapshot["taken_at"] or "", reverse=True):
+        age = _format_age(now - datetime.fromisoformat(snapshot["taken_at"])) if snapshot["taken_at"] else "unknown"
         size = (
             f"{snapshot['size'] / 2**20:.1f} MiB"
             if snapshot["size"] >= 2**20
@@ -338,6 +381,11 @@ def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datet
     widths = [max(map(len, column)) for column in zip(*rows)]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
     return [*lines, f"{len(descriptions)} of {total} snapshots. Each status was recorded at backup time."]
+
+
+def _format_age(age: timedelta) -> str:
+    days, minutes = divmod(age // timedelta(minutes=1), 24 * 60)
+    return "future" if days < 0 else f"{days}d {minutes // 60}h" if days else f"{minutes // 60}h {minutes % 60}m"
 
 
 def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:
@@ -368,7 +416,7 @@ def _describe(copy: Copy) -> dict[str, Any]:
     return {
         "name": copy.entry.name,
         "store": copy.store.label,
-        "taken_at": copy.entry.taken_at.isoformat(timespec="seconds"),
+        "taken_at": format_taken_at(_get_recorded_time(manifest or {}) or copy.entry.taken_at),
         "size": copy.entry.size,
         "verified": manifest is not None,
         "flagged": (manifest or {}).get("flagged"),
@@ -379,6 +427,8 @@ def _describe(copy: Copy) -> dict[str, Any]:
 
 
 def _read_index(copy: Copy) -> int | None:
+    if copy.entry.index:
+        return copy.entry.index
     try:
         index = (copy.manifest() or {}).get("index")
     except FileError:

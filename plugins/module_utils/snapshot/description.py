@@ -9,16 +9,16 @@ from pathlib import Path
 from typing import Any
 
 from ..host.files import FileError, explain
+from .catalog import get_time
 from .errors import SnapshotError
 from .manifest import read_manifest, verify
-from .names import taken_at
+from .names import format_taken_at
 
 
 def describe(path: Path) -> dict[str, Any]:
     """Verify a file. Raises FileError if it does not exist or cannot be read."""
     try:
         info = verify(path)
-        timestamp = taken_at(path.name, path.stat().st_mtime)
     except SnapshotError as error:
         return {"path": str(path), "verified": False, "problem": str(error)}
     except OSError as error:
@@ -29,7 +29,7 @@ def describe(path: Path) -> dict[str, Any]:
         "path": str(path),
         "verified": True,
         "problem": None,
-        "taken_at": (manifest or {}).get("taken_at") or timestamp.isoformat(timespec="seconds"),
+        "taken_at": format_taken_at(get_time(manifest, info.written_at)),
         "manifest": manifest,
         **{name: facts[name] for name in ("index", "term", "size", "state_size", "sha256", "key_counts", "passport")},
     }

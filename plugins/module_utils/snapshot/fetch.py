@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from pathlib import Path
 from typing import IO, Any
@@ -18,8 +18,9 @@ from .archive import SnapshotInfo, SnapshotReader, verify_file
 from .catalog import (
     Copy,
     affects_one_item,
-    correct_date,
+    date_unverified,
     flag_if_misdated,
+    get_time,
     isolate_store,
     list_copies,
     list_store,
@@ -30,7 +31,7 @@ from .errors import RefusedError, SnapshotError, StoreError
 from .generations import describe_later_rekey
 from .ignored import describe_ignored, list_ignored
 from .manifest import check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
-from .names import SUFFIX, taken_at
+from .names import SUFFIX, UNKNOWN_TIME, format_taken_at, taken_at
 from .not_found import describe_not_found
 from .restore_tests import describe_damage, read_restore_test
 from .selection import LATEST, PREVIOUS, select_candidates
@@ -38,6 +39,7 @@ from .stores.base import Store, StoredSnapshot, is_valid_name, limit_size
 from .stores.filesystem import FilesystemStore
 
 _MAX_REJECTED = 100
+_MAX_UNDATED = 10
 
 
 class _RejectedError(Exception):
@@ -84,7 +86,7 @@ class FetchResult:
             "path": str(self.path),
             "name": self.copy.entry.name,
             "store": self.copy.store.label,
-            "taken_at": correct_date(self.copy.entry, self.manifest).taken_at.isoformat(timespec="seconds"),
+            "taken_at": format_taken_at(self.copy.entry.taken_at),
             "verified": self.info is not None,
             "manifest": self.manifest,
             "passport": (facts or self.manifest or {}).get("passport"),
@@ -141,6 +143,7 @@ def fetch(
     if fetched is None:
         raise SnapshotError(describe_not_found(name, copies, rejected + list_ignored(searched), unreachable))
     _report_ignored(fetched, searched)
+    _report_undated(fetched, [copy for copy in copies if searched and copy.entry.has_manifest])
     fetched.rejected += list_unverified(copies, fetched.copy.entry.taken_at, now) if name == LATEST else []
     fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, copies)
     return fetched
@@ -166,16 +169,15 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         raise SnapshotError(f"Cannot read {path}: {explain(error)}. Check its owner and mode.") from error
     store = FilesystemStore(str(path if is_directory else path.parent))
     if is_directory:
-        copies = list_store(store)
+        listed = list_store(store)
+        copies = [*(copy for copy in listed if copy.entry.has_manifest), *date_unverified(listed)]
     else:
-        copies = [Copy(store, StoredSnapshot(path.name, taken_at(path.name, status.st_mtime), status.st_size, False))]
+        copies = [Copy(store, StoredSnapshot(path.name, taken_at(path.name), status.st_size, False))]
 
     def load_copy(copy: Copy, manifest: dict[str, Any] | None) -> FetchResult:
         file = path / copy.entry.name if is_directory else path
         if not is_directory:
-            manifest = read_manifest(file)
-            copy = Copy(store, correct_date(copy.entry, manifest))
-            manifest = flag_if_misdated(copy.entry, manifest)
+            manifest = flag_if_misdated(copy.entry, read_manifest(file))
         try:
             info = verify(file)
         except OSError as error:
@@ -193,6 +195,7 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
     if fetched is None:
         raise SnapshotError(describe_not_found(str(path), copies, rejected + list_ignored([store]), []))
     _report_ignored(fetched, [store] if is_directory else [])
+    _report_undated(fetched, copies)
     with suppress(FileError):
         neighbors = copies if is_directory else list_store(store)
         fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, neighbors)
@@ -203,6 +206,22 @@ def _report_ignored(fetched: FetchResult, stores: Sequence[Store]) -> None:
     """Warn about snapshots with invalid names, and list them as rejected unless they are older than the chosen one."""
     fetched.warnings += describe_ignored(stores)
     fetched.rejected += list_ignored(stores, fetched.copy.entry.taken_at)
+
+
+def _report_undated(fetched: FetchResult, copies: Sequence[Copy]) -> None:
+    """List the copies of unknown age as rejected. They were not tried, but any of them may be the newest."""
+    reported = {fetched.copy.entry.name, *(rejection["name"] for rejection in fetched.rejected)}
+    undated = [copy for copy in copies if copy.entry.taken_at == UNKNOWN_TIME and copy.entry.name not in reported]
+    problem = "its age is unknown, because no time can be read from a manifest or from its tar header"
+    fetched.rejected += [_reject(copy, problem) for copy in undated[:_MAX_UNDATED]]
+
+
+def _set_time(fetched: FetchResult) -> None:
+    """Replace the time from the listing with the time in the manifest or the archive."""
+    copy, time = fetched.copy, get_time(fetched.manifest, fetched.info.written_at if fetched.info else 0)
+    fetched.copy = replace(copy, entry=replace(copy.entry, taken_at=time))
+    if time == UNKNOWN_TIME:
+        fetched.warnings.append(f"The age of {copy.entry.name} is unknown: no manifest or tar header has its time.")
 
 
 def _find_first_usable(
@@ -282,6 +301,7 @@ def _find_first_usable(
             fetched.rejected = rejected
             if refusal:
                 fetched.warnings = [f"{name} was not compared with its manifest, and may be flagged. {refusal}"]
+            _set_time(fetched)
             return fetched, rejected
     if other_seals:
         rejected.append(

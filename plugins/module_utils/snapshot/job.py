@@ -209,7 +209,7 @@ class _Run:
                     own_names = set(self.state.own_snapshots[upload.label])
                     newest = set(self.state.own_generations[upload.label].values())
                     forget = partial(self._forget, upload.label)
-                    upload.maintain(partial(upload.prune, self.started, own_names, forget, newest))
+                    upload.maintain(partial(upload.prune, self.started, origin.cluster_id, own_names, forget, newest))
                 upload.maintain(upload.report_generations)
 
     def _remember(self) -> None:

@@ -8,21 +8,29 @@ from __future__ import annotations
 import re
 from datetime import datetime, timezone
 
-from ..host.untrusted import MAX_TIME
-
 SUFFIX = ".snap"
 
+UNKNOWN_TIME = datetime.fromtimestamp(0, timezone.utc)
+"""The time of a snapshot whose age is unknown. It sorts before every real time, and `format_taken_at` hides it."""
+
+_GENERATED = re.compile(r"([\w-]+)-[0-9]{8}T[0-9]{6}Z\.snap")
 _TIMESTAMP = re.compile(r"([0-9]{4})-?([0-9]{2})-?([0-9]{2})T([0-9]{2}):?([0-9]{2}):?([0-9]{2})Z")
 
 
-def taken_at(name: str, mtime: float) -> datetime:
-    """Return the time of a snapshot in UTC, from its name, otherwise from mtime (seconds since the Unix epoch).
+def taken_at(name: str) -> datetime:
+    """Return the time that a name claims, such as ``2026-11-24T05:30:00Z`` or ``20261124T053000Z``, or UNKNOWN_TIME."""
+    return time_in_name(name) or UNKNOWN_TIME
 
-    A name contains a timestamp such as ``2026-11-24T05:30:00Z`` or ``20261124T053000Z``. The name takes precedence
-    because copying a file changes its mtime.
-    """
-    # The owner of a file can set an mtime that is not a valid date.
-    return time_in_name(name) or datetime.fromtimestamp(min(max(mtime, 0), MAX_TIME), timezone.utc)
+
+def format_taken_at(time: datetime) -> str | None:
+    """Return the time of a snapshot in ISO 8601, or None if it is unknown."""
+    return None if time == UNKNOWN_TIME else time.isoformat(timespec="seconds")
+
+
+def cluster_in_name(name: str) -> str | None:
+    """Return the cluster part of a name that has the form of `download.file_name`, otherwise None."""
+    match = _GENERATED.fullmatch(name)
+    return match[1] if match else None
 
 
 def time_in_name(name: str) -> datetime | None:

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import Any
 
 from ..host.files import FileError
-from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, may_affect_one_item
+from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, affects_one_item, get_time, may_affect_one_item
 from .generations import read_generations
+from .names import UNKNOWN_TIME
 from .retention import Retention, select_for_deletion
 from .stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, get_restore_test_name
 
@@ -24,11 +26,15 @@ def select_expired(
     entries: Sequence[StoredSnapshot],
     now: datetime,
     rule: Retention,
+    cluster_id: str | None,
     own_names: Collection[str],
     on_skip: Callable[[Copy, str], None],
     newest: Collection[str] = (),
 ) -> list[StoredSnapshot]:
-    """Return the snapshots to delete, oldest first. Keep a snapshot if its manifest cannot be read.
+    """Return the snapshots to delete, oldest first.
+
+    Only a snapshot whose manifest has this cluster's ID counts or is deleted. If a manifest is lost, damaged or has no
+    ID, the snapshot is deleted only if this host remembers that it took it.
 
     Anyone who can write to the store can add files that look like valid snapshots. The rules are therefore applied
     twice: first counting all valid snapshots, then counting only those that this host took. A snapshot is deleted only
@@ -36,6 +42,7 @@ def select_expired(
 
     Args:
         entries: all snapshots in the store, newest first.
+        cluster_id: ID of the cluster, which a restore preserves.
         own_names: names of the valid snapshots that this host took, including the new one.
         on_skip: function that receives each copy with an unreadable manifest, and the reason.
         newest: name of this host's newest snapshot of each key generation, from its state. Manifests may be forged.
@@ -55,24 +62,45 @@ def select_expired(
 
     failures: set[StoredSnapshot] = set()
 
+    def is_own(entry: StoredSnapshot, manifest: dict[str, Any] | None) -> bool:
+        recorded = (manifest or {}).get("cluster_id")
+        return recorded == cluster_id if recorded else entry.name in own_names
+
+    def skip(copy: Copy, error: FileError) -> None:
+        if not may_affect_one_item(error):
+            failures.add(copy.entry)
+        if len(failures) >= MAX_UNREADABLE_MANIFESTS:
+            raise error
+        protected.add(copy.entry)
+        on_skip(copy, str(error))
+
     def is_valid(entry: StoredSnapshot) -> bool:
         copy = Copy(store, entry, entries)
         try:
             manifest = copy.compared_manifest()
         except FileError as error:
-            if not may_affect_one_item(error):
-                failures.add(entry)
-            if len(failures) >= MAX_UNREADABLE_MANIFESTS:
-                raise
-            protected.add(entry)
-            on_skip(copy, str(error))
+            skip(copy, error)
             return False
         failures.clear()
-        return manifest is not None and not manifest.get("flagged")
+        return manifest is not None and not manifest.get("flagged") and is_own(entry, manifest)
 
-    expired = select_for_deletion(entries, now, rule, is_valid)
-    confirmed = set(select_for_deletion(entries, now, rule, lambda entry: entry.name in own_names))
-    return [entry for entry in expired if entry in confirmed and entry not in protected]
+    def may_delete(entry: StoredSnapshot) -> bool:
+        copy = Copy(store, entry)
+        try:
+            manifest = copy.manifest() if entry.has_manifest else None
+        except FileError as error:
+            if affects_one_item(error) and entry.name in own_names:
+                return True
+            skip(copy, error)
+            return False
+        failures.clear()
+        # A name that an operator chose may claim an earlier time than the manifest.
+        return is_own(entry, manifest) and (now - get_time(manifest)) / timedelta(days=1) > rule.max_age_days
+
+    dated = [entry for entry in entries if entry.taken_at != UNKNOWN_TIME]
+    expired = select_for_deletion(dated, now, rule, is_valid)
+    confirmed = set(select_for_deletion(dated, now, rule, lambda entry: entry.name in own_names))
+    return [entry for entry in expired if entry in confirmed and entry not in protected and may_delete(entry)]
 
 
 def delete_snapshots(store: Store, entries: Sequence[StoredSnapshot]) -> Iterator[str]:

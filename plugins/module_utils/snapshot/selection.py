@@ -9,7 +9,7 @@ from datetime import datetime
 
 from .catalog import Copy, sort_newest_first
 from .errors import SnapshotError
-from .names import SUFFIX
+from .names import SUFFIX, UNKNOWN_TIME
 
 LATEST, PREVIOUS = "latest", "previous"
 
@@ -32,4 +32,4 @@ def select_candidates(copies: list[Copy], name: str, now: datetime) -> list[Copy
         ) from None
     if cutoff.tzinfo is None:
         raise SnapshotError(f"The time '{name}' has no time zone. Add Z for UTC, or an offset such as +01:00.")
-    return sort_newest_first((copy for copy in copies if copy.entry.taken_at <= cutoff), now)
+    return sort_newest_first((copy for copy in copies if UNKNOWN_TIME < copy.entry.taken_at <= cutoff), now)

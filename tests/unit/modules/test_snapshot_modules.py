@@ -109,7 +109,7 @@ class TestVerify:
 
     def test_find_skips_a_damaged_snapshot(self, capsys: Capture, tmp_path: Path) -> None:
         names = [f"prod-2026112{day}T020000Z.snap" for day in (2, 3, 4)]
-        for name, data in zip(names, (VALID_ARCHIVE, VALID_ARCHIVE, b"")):
+        for name, data in zip(names, (VALID_ARCHIVE, VALID_ARCHIVE, VALID_ARCHIVE[:-1])):
             (tmp_path / name).write_bytes(data)
         run = Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path))
         result = run()
@@ -119,8 +119,8 @@ class TestVerify:
 
     def test_find_warns_about_a_lower_raft_index(self, capsys: Capture, tmp_path: Path) -> None:
         old, new = (tmp_path / f"prod-2026112{day}T020000Z.snap" for day in (2, 3))
-        for file in (old, new):
-            file.write_bytes(VALID_ARCHIVE)
+        old.write_bytes(VALID_ARCHIVE)
+        new.write_bytes(archives.dated(1795400000))
         (tmp_path / f"{old.name}.json").write_text(json.dumps({"index": 9000}))
         with patch("ansible.module_utils.basic.AnsibleModule.warn") as warn:
             Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path))()
@@ -128,8 +128,8 @@ class TestVerify:
 
     def test_find_skips_a_snapshot_with_a_damaged_manifest(self, capsys: Capture, tmp_path: Path) -> None:
         old, new = (tmp_path / f"prod-2026112{day}T020000Z.snap" for day in (2, 3))
-        for file in (old, new):
-            file.write_bytes(VALID_ARCHIVE)
+        old.write_bytes(VALID_ARCHIVE)
+        new.write_bytes(archives.dated(1795400000))
         (tmp_path / f"{new.name}.json").write_text("{")
         result = Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path))()
         assert result["path"] == str(old)
@@ -137,8 +137,8 @@ class TestVerify:
 
     def test_find_returns_a_flagged_snapshot_only_by_name(self, capsys: Capture, tmp_path: Path) -> None:
         old, new = (tmp_path / f"prod-2026112{day}T020000Z.snap" for day in (2, 3))
-        for file in (old, new):
-            file.write_bytes(VALID_ARCHIVE)
+        old.write_bytes(VALID_ARCHIVE)
+        new.write_bytes(archives.dated(1795400000))
         sha256 = Runner(capsys, "vault_raft_snapshot_info", path=str(new))()["sha256"]
         (tmp_path / f"{new.name}.json").write_text(json.dumps({"sha256": sha256, "flagged": "it has 3 keys"}))
         result = Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path), candidates=1)()

@@ -87,6 +87,7 @@ class TestValid:
             key_counts={"auth": 3, "core": 1, "logical": 4, "sys/expire": 4, "sys/token": 4},
             sealed=True,
             passport=ANY,
+            written_at=archives.WRITTEN_AT,
         )
 
     @pytest.mark.parametrize("chunk", [1, 7, 65536, 2**30])

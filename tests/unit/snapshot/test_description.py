@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import os
 from datetime import datetime, timezone
 from pathlib import Path
 
@@ -41,7 +40,7 @@ class TestDescribe:
             None,
             None,
         )
-        assert result["taken_at"] == "2026-11-24T02:00:00+00:00"
+        assert result["taken_at"] == "2025-11-24T16:00:00+00:00"
         for name in ("index", "term", "size", "state_size", "sha256", "key_counts"):
             assert result[name] == getattr(info, name)
 
@@ -50,12 +49,6 @@ class TestDescribe:
         manifest = write_manifest(path, verify_file(path), Origin("prod"), TAKEN_AT)
         result = describe(path)
         assert (result["taken_at"], result["manifest"]) == ("2026-11-24T02:00:30+00:00", manifest)
-
-    def test_falls_back_to_the_modification_time(self, tmp_path: Path) -> None:
-        path = tmp_path / "vault.snap"
-        path.write_bytes(VALID_ARCHIVE)
-        os.utime(path, (0, 0))
-        assert describe(path)["taken_at"] == "1970-01-01T00:00:00+00:00"
 
     def test_reports_a_damaged_snapshot(self, tmp_path: Path) -> None:
         path = write_snapshot(tmp_path, 24, VALID_ARCHIVE[:-1])

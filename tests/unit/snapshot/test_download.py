@@ -213,9 +213,9 @@ def test_refused_request_writes_nothing(cluster: FakeVault, dest: Path) -> None:
 
 
 class TestExisting:
-    def put(self, dest: Path, age: int, data: bytes = VALID_ARCHIVE) -> Path:
+    def put(self, dest: Path, age: int, data: bytes | None = None) -> Path:
         path = dest / f"prod-{NOW - timedelta(seconds=age):%Y%m%dT%H%M%SZ}.snap"
-        path.write_bytes(data)
+        path.write_bytes(archives.dated(NOW.timestamp() - age) if data is None else data)
         return path
 
     def find(self, dest: Path) -> SnapshotFile | None:
@@ -244,7 +244,7 @@ class TestExisting:
 
     def test_does_not_reuse_anything_if_the_newest_is_damaged(self, dest: Path) -> None:
         self.put(dest, 60)
-        self.put(dest, 0, VALID_ARCHIVE[:-1])
+        self.put(dest, 0, archives.dated(NOW.timestamp())[:-1])
         assert self.find(dest) is None
 
     @pytest.mark.parametrize("manifest", ['{"sha256": "of another one"}', "{"])

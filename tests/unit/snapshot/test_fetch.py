@@ -136,7 +136,7 @@ class TestLatest:
         valid_name = add(store, NOW - 9 * DAY)
         for day in range(1, 9):
             add(store, NOW - day * DAY, flagged="it is empty")
-        add(store, NOW, none=True)
+        store.add(NOW, archives.dated(NOW.timestamp()), none=True)
         fetched = run_fetch(tmp_path, store, candidates=1)
         assert fetched.copy.entry.name == valid_name
         *flagged, unverified = (rejection["problem"] for rejection in fetched.rejected)

@@ -85,10 +85,10 @@ def test_lists_the_others_if_a_snapshot_is_deleted_meanwhile(
         put(store, name)
     taken_at = filesystem.taken_at
 
-    def delete_others(name: str, mtime: float) -> datetime:
+    def delete_others(name: str) -> datetime:
         for other in {*names} - {name}:
             (directory / other).unlink(missing_ok=True)
-        return taken_at(name, mtime)
+        return taken_at(name)
 
     monkeypatch.setattr(filesystem, "taken_at", delete_others)
     assert len(store.list_snapshots()) == 1
@@ -142,13 +142,15 @@ def test_does_not_overwrite_a_snapshot(store: filesystem.FilesystemStore) -> Non
 
 def test_removes_partial_files_of_killed_runs_only(store: filesystem.FilesystemStore, directory: Path) -> None:
     put(store, OLD_NAME)
-    partial_file = directory / f".{OLD_NAME}.abcd.partial"
+    partial_file = directory / f".{OLD_NAME}.0123456789abcdef.partial"
     partial_file.write_bytes(b"half")
+    (foreign := directory / ".cron.snap.partial").write_bytes(b"half")
 
     with store.writer(NEW_NAME) as writer:
         writer.write(b"half of another")
         assert store.clean(timedelta(0)) == [f"unfinished file {partial_file}"]
         writer.write(b" and the rest")
+    foreign.unlink()
 
     assert sorted(file.name for file in directory.iterdir()) == [OLD_NAME, NEW_NAME]
 

@@ -18,16 +18,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetc
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
 from lab import archives
 
-VALID_ARCHIVE = archives.archive()
 # 2026-11-24 05:30 UTC
-MTIME = 1795498200
+WRITTEN_AT = 1795498200
 NOW = datetime(2026, 11, 25, tzinfo=timezone.utc)
 
 
-def write_snapshot(directory: Path, name: str, mtime: int = MTIME, data: bytes = VALID_ARCHIVE) -> str:
+def write_snapshot(directory: Path, name: str, written_at: int = WRITTEN_AT, cut: int | None = None) -> str:
     path = directory / name
-    path.write_bytes(data)
-    os.utime(path, (mtime, mtime))
+    path.write_bytes(archives.dated(written_at)[:cut])
+    # The oldest snapshot has the newest modification time.
+    os.utime(path, (2 * WRITTEN_AT - written_at,) * 2)
     return str(path)
 
 
@@ -49,7 +49,7 @@ class TestFile:
         assert result.copy.entry.taken_at == datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc)
 
     def test_refuses_a_damaged_file(self, tmp_path: Path) -> None:
-        path = write_snapshot(tmp_path, "vault.snap", data=VALID_ARCHIVE[:-1])
+        path = write_snapshot(tmp_path, "vault.snap", cut=-1)
         error = get_error(path, 9)
         assert error.startswith(f"Cannot find a valid snapshot for '{path}': vault.snap in {tmp_path}: {path} is not")
 
@@ -61,10 +61,10 @@ class TestFile:
 
 
 class TestDirectory:
-    def test_selects_the_newest_by_modification_time(self, tmp_path: Path) -> None:
-        write_snapshot(tmp_path, "b.snap", MTIME)
-        newest = write_snapshot(tmp_path, "a.snap", MTIME + 1)
-        write_snapshot(tmp_path, "c.snap", MTIME - 1)
+    def test_selects_the_newest_by_its_tar_header(self, tmp_path: Path) -> None:
+        write_snapshot(tmp_path, "b.snap", WRITTEN_AT)
+        newest = write_snapshot(tmp_path, "a.snap", WRITTEN_AT + 1)
+        write_snapshot(tmp_path, "c.snap", WRITTEN_AT - 1)
         assert str(choose(tmp_path).path) == newest
 
     def test_selects_the_last_name_if_the_times_are_equal(self, tmp_path: Path) -> None:
@@ -72,17 +72,10 @@ class TestDirectory:
         newest = write_snapshot(tmp_path, "b.snap")
         assert str(choose(tmp_path).path) == newest
 
-    def test_time_in_the_name_takes_precedence(self, tmp_path: Path) -> None:
-        newest = write_snapshot(tmp_path, "vault-20261124T060000Z.snap", MTIME - 10**6)
-        write_snapshot(tmp_path, "vault-2026-11-24T05:59:59Z.snap", MTIME + 10**6)
-        result = choose(tmp_path)
-        assert str(result.path) == newest
-        assert result.copy.entry.taken_at == datetime(2026, 11, 24, 6, tzinfo=timezone.utc)
-
     def test_ignores_other_files(self, tmp_path: Path) -> None:
-        valid_path = write_snapshot(tmp_path, "vault.snap", MTIME)
+        valid_path = write_snapshot(tmp_path, "vault.snap", WRITTEN_AT)
         for name in (".vault.snap", "vault.snap.partial", "vault.snap.json", "vault.tar"):
-            write_snapshot(tmp_path, name, MTIME + 60)
+            write_snapshot(tmp_path, name, WRITTEN_AT + 60)
         (tmp_path / "vault.snap.json").unlink()
         (tmp_path / "directory.snap").mkdir()
         (tmp_path / "gone.snap").symlink_to("nowhere")
@@ -90,26 +83,25 @@ class TestDirectory:
         assert (str(result.path), [entry["name"] for entry in result.rejected]) == (valid_path, [".vault.snap"])
 
     def test_selects_the_newest_valid_snapshot(self, tmp_path: Path) -> None:
-        write_snapshot(tmp_path, "1.snap", MTIME + 1)
-        valid_path = write_snapshot(tmp_path, "2.snap", MTIME + 2)
-        broken = write_snapshot(tmp_path, "3.snap", MTIME + 3, b"")
+        write_snapshot(tmp_path, "1.snap", WRITTEN_AT + 1)
+        valid_path = write_snapshot(tmp_path, "2.snap", WRITTEN_AT + 2)
+        broken = write_snapshot(tmp_path, "3.snap", WRITTEN_AT + 3, -1)
         result = choose(tmp_path, 2)
         assert str(result.path) == valid_path
-        problem = f"{broken} is not a valid snapshot: it is empty: 0 bytes"
-        assert result.rejected == [{"name": "3.snap", "store": str(tmp_path), "problem": problem}]
+        assert [(one["name"], broken in one["problem"]) for one in result.rejected] == [("3.snap", True)]
 
     def test_stops_after_the_given_number_of_candidates(self, tmp_path: Path) -> None:
-        write_snapshot(tmp_path, "1.snap", MTIME + 1)
+        write_snapshot(tmp_path, "1.snap", WRITTEN_AT + 1)
         for number in (2, 3):
-            write_snapshot(tmp_path, f"{number}.snap", MTIME + number, b"")
+            write_snapshot(tmp_path, f"{number}.snap", WRITTEN_AT + number, -1)
         error = get_error(tmp_path, 2)
         assert "3.snap in" in error
         assert "2.snap in" in error
         assert error.endswith("Not tried: 1.snap; you can request any of them by name.")
 
     def test_does_not_verify_older_snapshots(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        write_snapshot(tmp_path, "1.snap", MTIME + 1)
-        newest = write_snapshot(tmp_path, "2.snap", MTIME + 2)
+        write_snapshot(tmp_path, "1.snap", WRITTEN_AT + 1)
+        newest = write_snapshot(tmp_path, "2.snap", WRITTEN_AT + 2)
         verified_paths = []
         original = fetch.verify
 
@@ -122,8 +114,8 @@ class TestDirectory:
         assert verified_paths == [newest]
 
     def test_skips_an_unreadable_snapshot(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        valid_path = write_snapshot(tmp_path, "1.snap", MTIME + 1)
-        locked = write_snapshot(tmp_path, "2.snap", MTIME + 2)
+        valid_path = write_snapshot(tmp_path, "1.snap", WRITTEN_AT + 1)
+        locked = write_snapshot(tmp_path, "2.snap", WRITTEN_AT + 2)
         original = fetch.verify
 
         def verify(path: Path) -> SnapshotInfo:
@@ -140,16 +132,16 @@ class TestDirectory:
 
     @pytest.mark.parametrize("manifest", ["{", '{"sha256": "of another one"}'])
     def test_skips_a_snapshot_with_an_invalid_manifest(self, tmp_path: Path, manifest: str) -> None:
-        valid_path = write_snapshot(tmp_path, "1.snap", MTIME + 1)
-        write_snapshot(tmp_path, "2.snap", MTIME + 2)
+        valid_path = write_snapshot(tmp_path, "1.snap", WRITTEN_AT + 1)
+        write_snapshot(tmp_path, "2.snap", WRITTEN_AT + 2)
         (tmp_path / "2.snap.json").write_text(manifest)
         result = choose(tmp_path, 2)
         assert str(result.path) == valid_path
         assert [rejection["name"] for rejection in result.rejected] == ["2.snap"]
 
     def test_selects_only_snapshots_with_the_seal_type(self, tmp_path: Path) -> None:
-        sealed = write_snapshot(tmp_path, "1.snap", MTIME + 1)
-        write_snapshot(tmp_path, "2.snap", MTIME + 2)
+        sealed = write_snapshot(tmp_path, "1.snap", WRITTEN_AT + 1)
+        write_snapshot(tmp_path, "2.snap", WRITTEN_AT + 2)
         info = choose(sealed).info
         assert info
         (tmp_path / "1.snap.json").write_text(json.dumps({"sha256": info.sha256, "seal_type": "shamir"}))
@@ -172,4 +164,4 @@ class TestDirectory:
     ],
 )
 def test_reads_the_time_from_the_file_name(name: str, expected: str) -> None:
-    assert taken_at(name, 0).isoformat() == expected
+    assert taken_at(name).isoformat() == expected

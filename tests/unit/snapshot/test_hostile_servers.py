@@ -43,7 +43,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stor
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 from botocore.exceptions import ClientError, HTTPClientError
 from unit.snapshot.test_fetch import DAY, add
-from unit.snapshot.world import NOW, MemoryStore
+from unit.snapshot.world import CLUSTER_ID, NOW, MemoryStore
 
 INFO = Mock(index=1, term=1, size=1, sha256="0", key_counts={}, passport={})
 
@@ -182,7 +182,7 @@ def test_flag_does_not_remove_the_protection_of_an_own_key_generation() -> None:
         for days, generation, flag in [(9, "old", None), (8, "old", "forged"), (7, "new", None), (1, "new", None)]
     ]
     upload = backup.Upload(Destination(store, retention=Retention(0, 1, keep_key_generations=True)))
-    upload.prune(NOW, names)
+    upload.prune(NOW, CLUSTER_ID, names)
     assert upload.pruned == [names[2]]
 
 

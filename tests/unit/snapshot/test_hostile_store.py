@@ -18,13 +18,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.erro
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.backup import Upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch, find
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import Retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
 from unit.snapshot.test_fetch import DAY, add
-from unit.snapshot.world import NOW, MemoryStore
+from unit.snapshot.world import CLUSTER_ID, NOW, MemoryStore
 from unit.test_untrusted import hostile
 
 
@@ -56,7 +55,7 @@ def copy_old(directory: Path, target: str, **changes: Any) -> None:
 def run_retention(store: Any) -> Upload:
     upload = Upload(Destination(store, retention=Retention(0, 1)))
     upload.scan(NOW, clean=False)
-    upload.prune(NOW, {entry.name for entry in upload.entries})
+    upload.prune(NOW, CLUSTER_ID, {entry.name for entry in upload.entries})
     return upload
 
 
@@ -73,7 +72,7 @@ def test_old_snapshot_under_a_newer_name(directory: Path, tmp_path: Path, change
     assert "is flagged" in fetch([store], NEW, tmp_path, 1, NOW).warnings[0]
     summary = summarize_stores([store], 5, NOW)
     assert summary["latest"]["name"] == GOOD
-    assert "flagged" in summary["table"][1]
+    assert [line.split()[0] for line in summary["table"] if "flagged" in line] == [NEW]
     upload = run_retention(store)
     assert upload.pruned == [OLD]
     assert NEW in upload.warnings[0]
@@ -85,7 +84,7 @@ def test_old_snapshot_under_a_name_without_a_timestamp(directory: Path, tmp_path
     assert fetch([store], "latest", tmp_path, 1, NOW).copy.entry.name == GOOD
     single = find(directory / "z.snap", 1, NOW)
     assert (single.copy.entry.taken_at, (single.manifest or {})["flagged"]) == (NOW - 9 * DAY, None)
-    assert run_retention(store).pruned == [OLD]
+    assert run_retention(store).pruned == [OLD, "z.snap"]
 
 
 def test_forged_index_is_rejected(directory: Path, tmp_path: Path) -> None:
@@ -140,10 +139,6 @@ def test_refused_deletions_do_not_stop_retention() -> None:
     assert (upload.pruned, upload.prune_problem, upload.kept) == ([GOOD], "locked", 5)
 
 
-def test_invalid_modification_time() -> None:
-    assert taken_at("a.snap", -(2.0**62)) < NOW < taken_at("a.snap", 2.0**62)
-
-
 @pytest.mark.parametrize("changes", [{"cluster_id": "other"}, {"escrow_of": {"index": 1}}, {"index": 30}])
 def test_edited_manifest_does_not_hide_a_copy(directory: Path, tmp_path: Path, changes: dict[str, Any]) -> None:
     copy_old(directory, NEW, **EDITED, **changes)
@@ -160,9 +155,7 @@ def test_forged_index_is_rejected_if_the_file_was_already_downloaded(directory: 
 
 def test_copy_without_a_manifest_in_a_directory(directory: Path) -> None:
     (directory / NEW).write_bytes((directory / OLD).read_bytes())
-    result = find(directory, 3, NOW)
-    assert result.copy.entry.name == GOOD
-    assert f"a copy of the older snapshot {OLD}" in result.rejected[0]["problem"]
+    assert find(directory, 3, NOW).copy.entry.name == GOOD
 
 
 @pytest.mark.parametrize("has_original", [True, False])
@@ -219,7 +212,7 @@ def test_one_unavailable_manifest_does_not_block_retention(failing_days: set[int
     for day in (9, 8, 7, 6, 5, 1, 0.5):
         store.add(NOW - day * DAY)
     upload = Upload(Destination(store, retention=Retention(0, 1)))
-    upload.prune(NOW, set(store.data))
+    upload.prune(NOW, CLUSTER_ID, set(store.data))
     assert upload.pruned == [name_at(NOW - day * DAY) for day in pruned_days]
     assert upload.prune_problem == (None if pruned_days else "unavailable")
 

@@ -575,7 +575,7 @@ class TestKeyGenerations:
         self.run_nights(world, "AB")
         world.store("a").add(world.now + DAY / 2, cluster_id=None, key_counts={})
         self.run_nights(world, "B", keep_key_generations=True)
-        assert [name[11:13] for name in world.store("a").data] == ["25", "27"]
+        assert [name[11:13] for name in world.store("a").data] == ["25", "26", "27"]
 
     def test_fetch_reports_when_the_rekey_happened(self, world: World) -> None:
         self.run_nights(world, "AAABBC")

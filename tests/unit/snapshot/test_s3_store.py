@@ -95,11 +95,10 @@ def test_lists_all_pages(client: Any, stub: Stubber) -> None:
     snapshots = make_store(client).list_snapshots()
 
     assert [(stored.name, stored.size, stored.has_manifest) for stored in snapshots] == [
-        ("manual.snap", 5, False),
         (NAME, 9, True),
         ("vault-20261123T053000Z.snap", 5, True),
+        ("manual.snap", 5, False),
     ]
-    assert snapshots[0].taken_at == NOW
 
 
 def test_stops_at_a_repeated_page(client: Any, stub: Stubber) -> None:
@@ -114,7 +113,13 @@ def test_aborts_only_old_uploads_of_snapshots_under_the_prefix(client: Any, stub
     def upload(name: str, age: int) -> dict[str, Any]:
         return {"Key": f"eu/{name}", "UploadId": name, "Initiated": NOW - timedelta(hours=age)}
 
-    uploads = [upload(NAME, 25), upload("vault-2.snap", 23), upload("film.mkv", 99), upload("deeper/vault.snap", 99)]
+    uploads = [
+        upload(NAME, 25),
+        upload("vault-20261123T070000Z.snap", 23),
+        upload("cron.snap", 99),
+        upload("film.mkv", 99),
+        upload("deeper/vault.snap", 99),
+    ]
     request = {"Bucket": "backups", "Prefix": "eu/"}
     stub.add_response(
         "list_multipart_uploads",
@@ -124,7 +129,7 @@ def test_aborts_only_old_uploads_of_snapshots_under_the_prefix(client: Any, stub
     stub.add_response("abort_multipart_upload", {}, {"Bucket": "backups", "Key": f"eu/{NAME}", "UploadId": NAME})
     stub.add_response(
         "list_multipart_uploads",
-        {"Uploads": [upload("vault-3.snap", 48)]},
+        {"Uploads": [upload("vault-20261122T060000Z.snap", 48)]},
         {**request, "KeyMarker": "k", "UploadIdMarker": "u"},
     )
     # Another process has aborted this upload.
@@ -134,7 +139,7 @@ def test_aborts_only_old_uploads_of_snapshots_under_the_prefix(client: Any, stub
 
     assert cleaned == [
         f"unfinished upload of s3://backups/eu/{NAME}, started 2026-11-23 05:00Z",
-        "unfinished upload of s3://backups/eu/vault-3.snap, started 2026-11-22 06:00Z",
+        "unfinished upload of s3://backups/eu/vault-20261122T060000Z.snap, started 2026-11-22 06:00Z",
     ]
 
 
@@ -325,7 +330,7 @@ def test_lists_without_dateutil(monkeypatch: pytest.MonkeyPatch) -> None:
     client.meta.events.register("before-send.s3.ListObjectsV2", answer)
     monkeypatch.setattr(utils.dateutil.parser, "parse", None)
     (snapshots,) = make_store(client).list_snapshots()
-    assert (snapshots.name, snapshots.taken_at) == ("manual.snap", NOW)
+    assert (snapshots.name, snapshots.size) == ("manual.snap", 5)
 
 
 @pytest.mark.parametrize("data", [b"{", b'{"a": ' + b"[" * 10**5, b'{"vault_version": 5}', b" " * 3 * MIB + b"{}"])

@@ -259,7 +259,7 @@ def test_file_with_an_invalid_name_is_reported(tmp_path: Path) -> None:
             choose()
     for name, is_newer in (("prod-20260101T000000Z.snap", True), ("prod-20260103T000000Z.snap", False)):
         (directory / name).write_bytes(archives.archive())
-        store.write_manifest(name, {"sha256": hashlib.sha256(archives.archive()).hexdigest()})
+        store.write_manifest(name, {"name": name, "sha256": hashlib.sha256(archives.archive()).hexdigest()})
         for result in (find(directory, 3, NOW), fetch([store], "latest", tmp_path, 3, NOW)):
             assert shown in result.warnings[-1]
             assert [entry["name"] for entry in result.rejected] == [shown] * is_newer
@@ -378,7 +378,7 @@ def test_token_with_a_replaced_character_is_an_error() -> None:
 def test_fetch_reports_a_newer_snapshot_without_a_manifest(tmp_path: Path) -> None:
     store = MemoryStore("a")
     add(store, NOW - 2 * DAY)
-    del store.manifests[newer := add(store, NOW - DAY)]
+    newer = store.add(NOW - DAY, archives.dated((NOW - DAY).timestamp()), none=True)
     assert [entry["name"] for entry in fetch([store], "latest", tmp_path, 3, NOW).rejected] == [newer]
 
 

@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stor
 from unit.vault.fake import URL, FakeVault
 
 NOW = datetime(2026, 11, 24, 2, 0, tzinfo=timezone.utc)
+CLUSTER_ID = "45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc"
 
 
 class MemoryStore:
@@ -63,8 +64,7 @@ class MemoryStore:
     def list_snapshots(self) -> list[StoredSnapshot]:
         self._fail("list_snapshots")
         entries = [
-            StoredSnapshot(name, taken_at(name, 0), len(data), name in self.manifests)
-            for name, data in self.data.items()
+            StoredSnapshot(name, taken_at(name), len(data), name in self.manifests) for name, data in self.data.items()
         ]
         return sorted(entries, key=lambda entry: (entry.taken_at, entry.name), reverse=True)
 
@@ -79,7 +79,7 @@ class MemoryStore:
         return self.checksum()
 
     def look_up(self, name: str) -> StoredSnapshot:
-        return StoredSnapshot(name, taken_at(name, 0), len(self.data[name]), name in self.manifests)
+        return StoredSnapshot(name, taken_at(name), len(self.data[name]), name in self.manifests)
 
     def check_protection(self, name: str) -> list[str]:
         self._fail("check_protection")
@@ -119,7 +119,7 @@ class MemoryStore:
             self.manifests[name] = {
                 "name": name,
                 "taken_at": when.isoformat(),
-                "cluster_id": "45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc",
+                "cluster_id": CLUSTER_ID,
                 "index": 4000,
                 "key_counts": {"core": 3},
                 "flagged": None,

@@ -123,13 +123,13 @@ class AzureStore(ObjectStore):
 
     def list_items(self, prefix: str) -> Iterator[Item]:
         blobs = self._container.walk_blobs(prefix or None, delimiter="/")
-        return (Item(blob.name, int(blob.size), blob.last_modified) for blob in blobs if not blob.name.endswith("/"))
+        return (Item(blob.name, int(blob.size)) for blob in blobs if not blob.name.endswith("/"))
 
     def describe(self, key: str) -> tuple[Item, Protection]:
         blob = self._container.get_blob_client(key).get_blob_properties()
         policy = blob.immutability_policy
         protection = Protection(blob.encryption_scope, policy.policy_mode, policy.expiry_time)
-        return Item(key, int(blob.size), blob.last_modified), protection
+        return Item(key, int(blob.size)), protection
 
     def remove(self, key: str) -> None:
         self._container.delete_blob(key, delete_snapshots="include")

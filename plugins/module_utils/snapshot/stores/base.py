@@ -36,11 +36,13 @@ class StoredSnapshot:
 
     Attributes:
         name: ``<cluster>-<YYYYmmddTHHMMSSZ>.snap``, without directory or prefix.
-        taken_at: Time from the name in UTC, or the modification time if the name has no timestamp.
+        taken_at: Time in UTC, or `names.UNKNOWN_TIME`. A store knows only the time in the name. `catalog` replaces it
+            with the time in the manifest or the archive. A modification time never counts, because a copy changes it.
         size: Size of the archive in bytes.
         has_manifest: True if ``<name>.json`` exists. A backup writes it last, after it has verified the copy. A
             snapshot without a manifest was never verified in this store.
         has_restore_test: True if the result of a restore test exists, see `get_restore_test_name`.
+        index: Raft index, or 0 if it was not read.
     """
 
     name: str
@@ -48,6 +50,7 @@ class StoredSnapshot:
     size: int
     has_manifest: bool
     has_restore_test: bool = False
+    index: int = 0
 
 
 class Writer(Protocol):
@@ -156,13 +159,9 @@ def make_exists_error(location: object) -> StoreError:
     )
 
 
-def describe_object(
-    name: str, size: int, modified: datetime, has_manifest: bool, has_test: bool = False
-) -> StoredSnapshot:
+def describe_object(name: str, size: int, has_manifest: bool, has_test: bool = False) -> StoredSnapshot:
     """Return the snapshot for an object in a bucket. The size in bytes comes from the service, and may be absurd."""
-    return StoredSnapshot(
-        name, taken_at(name, modified.timestamp()), min(max(size, 0), 2**63 - 1), has_manifest, has_test
-    )
+    return StoredSnapshot(name, taken_at(name), min(max(size, 0), 2**63 - 1), has_manifest, has_test)
 
 
 def has_neighbors(name: str, names: Container[str]) -> tuple[bool, bool]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import fnmatch
 import os
+import re
 import shutil
 import stat
 from collections.abc import Iterator, Mapping
@@ -20,7 +21,7 @@ from ...host.files import explain, new_file, remove_unless_in_use, sync_director
 from ...host.paths import make_directory, remove_file
 from ..errors import InvalidResponseError, RefusedError, StoreError
 from ..manifest import read_manifest
-from ..names import SUFFIX, taken_at
+from ..names import taken_at
 from .base import (
     LOCK,
     MANIFEST_SUFFIX,
@@ -36,6 +37,8 @@ from .base import (
 MAX_ENTRIES = 250_000
 """Limit for the files in the directory. A listed snapshot needs about 2 KiB of memory."""
 _CHUNK = 1024 * 1024
+_OWN_PARTIAL = re.compile(r"\..+\.snap(\.json)?\.[0-9a-f]{16}\.partial")
+"""The temporary names of `new_file`. Another program may be writing a file with a similar name."""
 
 
 def _open_regular(path: str, _flags: int) -> int:
@@ -100,9 +103,8 @@ class FilesystemStore:
                     # Retention may delete a snapshot after the scan.
                     with suppress(FileNotFoundError):
                         status = entry.stat(follow_symlinks=False)
-                        timestamp = taken_at(name, status.st_mtime)
                         neighbors = has_neighbors(name, files)
-                        snapshots.append(StoredSnapshot(name, timestamp, status.st_size, *neighbors))
+                        snapshots.append(StoredSnapshot(name, taken_at(name), status.st_size, *neighbors))
         except FileNotFoundError:
             self._check_parent()
             return []
@@ -119,7 +121,7 @@ class FilesystemStore:
         if not stat.S_ISREG(status.st_mode):
             raise StoreError(f"Cannot read {path}: it is not a regular file.")
         has_manifest = os.path.lexists(self._path(name, MANIFEST_SUFFIX))
-        return StoredSnapshot(name, taken_at(name, status.st_mtime), status.st_size, has_manifest)
+        return StoredSnapshot(name, taken_at(name), status.st_size, has_manifest)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
@@ -173,7 +175,7 @@ class FilesystemStore:
 
     def clean(self, older_than: timedelta) -> list[str]:  # noqa: ARG002 - Store interface
         """Remove partial files of any age. Keep a locked file, because a process is still writing to it."""
-        partial = sorted(self._directory.glob(f".*{SUFFIX}*.partial"))
+        partial = sorted(path for path in self._directory.glob(".*.partial") if _OWN_PARTIAL.fullmatch(path.name))
         return [f"unfinished file {path}" for path in partial if remove_unless_in_use(path)]
 
     def warnings(self) -> list[str]:

@@ -135,12 +135,12 @@ class GcsStore(ObjectStore):
 
     def list_items(self, prefix: str) -> Iterator[Item]:
         blobs = self._bucket.list_blobs(prefix=prefix, delimiter="/", **self._get_limits())
-        return (Item(blob.name, int(blob.size), blob.updated) for blob in blobs)
+        return (Item(blob.name, int(blob.size)) for blob in blobs)
 
     def describe(self, key: str) -> tuple[Item, Protection]:
         blob = self._load(key)
         protection = Protection(blob.kms_key_name, blob.retention.mode, blob.retention.retain_until_time)
-        return Item(key, int(blob.size), blob.updated), protection
+        return Item(key, int(blob.size)), protection
 
     def checksum_matches(self, name: str, sha256: str) -> Optional[bool]:  # noqa: ARG002 - Store interface
         """See `Store`. Return None for a snapshot that another process has written."""

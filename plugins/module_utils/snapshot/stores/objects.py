@@ -45,7 +45,6 @@ class Item(NamedTuple):
 
     key: str
     size: int
-    modified: datetime
 
 
 class Protection(NamedTuple):
@@ -173,7 +172,7 @@ class ObjectStore(ABC):
         items = {item.key[len(self.prefix) :]: item for item in self._list(self.prefix, "list the snapshots")}
         self.ignored_names = find_ignored_names(items)
         return sort_newest_first(
-            describe_object(name, item.size, item.modified, *has_neighbors(name, items))
+            describe_object(name, item.size, *has_neighbors(name, items))
             for name, item in items.items()
             if is_valid_name(name)
         )
@@ -181,7 +180,7 @@ class ObjectStore(ABC):
     def look_up(self, name: str) -> StoredSnapshot:
         with self.explain(f"read {name}"):
             item = self.describe(self._key(name))[0]
-        return describe_object(name, item.size, item.modified, self.read_manifest(name) is not None)
+        return describe_object(name, item.size, self.read_manifest(name) is not None)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:

@@ -17,6 +17,7 @@ from ...host.deadline import SlowResponseError, finish_in_time
 from ...times import seconds_until
 from ..errors import ManifestError, RefusedError, StoreError
 from ..manifest import MAX_LENGTH, parse_manifest
+from ..names import cluster_in_name
 from .base import (
     LOCK,
     MANIFEST_SUFFIX,
@@ -109,7 +110,7 @@ class S3Store:
                 objects[entry["Key"][len(self._bucket.prefix) :]] = entry
         self.ignored_names = find_ignored_names(objects)
         return sort_newest_first(
-            describe_object(name, entry["Size"], entry["LastModified"], *has_neighbors(name, objects))
+            describe_object(name, entry["Size"], *has_neighbors(name, objects))
             for name, entry in objects.items()
             if is_valid_name(name)
         )
@@ -129,8 +130,7 @@ class S3Store:
             if error.status not in (403, 404):
                 raise
             self._without_manifest.add(name)
-        size, modified = head.get("ContentLength", 0), head.get("LastModified", self._now())
-        return describe_object(name, size, modified, name not in self._without_manifest)
+        return describe_object(name, head.get("ContentLength", 0), name not in self._without_manifest)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
@@ -216,7 +216,8 @@ class S3Store:
         for page in list_pages(self._bucket, "list_multipart_uploads", action, Prefix=self._bucket.prefix):
             for upload in page.get("Uploads", ()):
                 name = upload["Key"][len(self._bucket.prefix) :]
-                if not is_valid_name(name) or len(name.encode()) > MAX_NAME_BYTES or upload["Initiated"] > limit:
+                is_own = cluster_in_name(name) and is_valid_name(name) and len(name.encode()) <= MAX_NAME_BYTES
+                if not is_own or upload["Initiated"] > limit:
                     continue
                 try:
                     self._abort(name, upload["UploadId"])
