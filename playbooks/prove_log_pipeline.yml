@@ -53,7 +53,7 @@
         since: "{{ __log_pipeline_marker.time }}"
         backends: "{{ log_pipeline_backends }}"
         wait: "{{ log_pipeline_wait | default(30) }}"
-      delegate_to: "{{ log_pipeline_query_host | default('localhost') }}"
+      delegate_to: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
       become: false
       register: __log_pipeline_result
       when: not ansible_check_mode

@@ -28,12 +28,13 @@
   vars:
     # Resolve a relative path against the working directory. By default, Ansible would use the playbook directory.
     __dr_drill_directory: "{{ dr_drill_records | custodes.security_dr.controller_path }}"
+    __dr_drill_known_sha256: "{{ dr_drill_known_sha256 | default(lookup('custodes.security_dr.renamed', 'dr_drill_known_sha256')) }}"
   tasks:
     - name: Verify the hashes of the records
       custodes.security_dr.drill_record:
         directory: "{{ __dr_drill_directory }}"
         state: verified
-        known_sha256: "{{ dr_drill_known_sha256 | default(omit, true) }}"
+        known_sha256: "{{ __dr_drill_known_sha256 | default(omit, true) }}"
       register: __dr_drill_verified
 
     - name: Fail if there are no records
@@ -61,7 +62,7 @@
           The newest hash is {{ __dr_drill_verified.newest_sha256 | default('none', true) }}
         __dr_drill_checked:
           - "{{ 'Checked: Each record has a valid signature of ' ~ dr_drill_verify_signature.key if __dr_drill_all_signed else '' }}"
-          - "{{ 'Checked: A record has the known hash ' ~ dr_drill_known_sha256 if dr_drill_known_sha256 | default('') else '' }}"
+          - "{{ 'Checked: A record has the known hash ' ~ __dr_drill_known_sha256 if __dr_drill_known_sha256 else '' }}"
         __dr_drill_all_signed: "{{ __dr_drill_signatures.unsigned is defined and __dr_drill_signatures.unsigned | length == 0 }}"
         __dr_drill_signature_gap: >-
           {{ 'No signature was verified, because dr_drill_verify_signature is not set.' if __dr_drill_signatures.unsigned is not defined

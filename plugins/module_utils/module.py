@@ -15,6 +15,7 @@ from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_requ
 from .errors import CustodesError
 from .options import empty_items, empty_options, find_yaml_mistakes
 from .redaction import Redactor, describe_options, list_values, mask_values
+from .renamed import with_earlier_keys
 from .text import escape_message, escape_result
 from .vault.products import variable_names
 
@@ -113,6 +114,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         vault: whether the module connects to Vault.
         private: options that are hidden like no_log options, but only in this task. Use this for options that also
             contain ordinary words: since ansible-core 2.22, no_log masks each value in the output of all later tasks.
+        earlier_keys: the module's entry in `renamed.RESULTS`.
     """
 
     def __init__(
@@ -121,8 +123,10 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         login: bool = True,
         vault: bool = True,
         private: Sequence[str] = (),
+        earlier_keys: Mapping[str, str] | None = None,
         **kwargs: Any,
     ) -> None:
+        self._earlier_keys = earlier_keys or {}
         self._private = {name: {"no_log": True} for name in private}
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
         super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
@@ -159,7 +163,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         # Every result passes through this method, including the failures of argument validation.
         params = getattr(self, "params", {})
         invocation = {"module_args": describe_options(self.argument_spec | self._private, params)}
-        result = {**Redactor(params).result(kwargs), "invocation": invocation}
+        result = {**with_earlier_keys(Redactor(params).result(kwargs), self._earlier_keys), "invocation": invocation}
         # Do not escape the secrets that vault_secret_info returns to a task with no_log: they must stay unchanged.
         keep = "values" if self.hides_output and params.get("values") else None
         # Since 2.22, ansible-core masks no_log values only on the screen. Roles also write results to records.

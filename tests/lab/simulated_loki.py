@@ -93,7 +93,7 @@ def build_test(operator: str, literal: str, *, whole: bool) -> Test:
     return lambda value: (match(value) is None) is negated
 
 
-def parse_query(query: str) -> tuple[list[tuple[str, Test]], list[Test], re.Pattern[str] | None]:
+def parse_query(query: str) -> tuple[list[tuple[str, Test]], list[Test]]:
     """Return the label matchers and the line filters of a query."""
     if not (parts := QUERY.fullmatch(query)):
         raise RefusedError(f"parse error: the simulation supports only a stream selector and line filters: {query}")

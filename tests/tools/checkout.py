@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import ast
+import re
 import shutil
 import subprocess
 import sys
@@ -14,6 +16,17 @@ from typing import Any
 import yaml
 
 ROOT = Path(__file__).resolve().parents[2]
+
+
+def role_defaults(role):
+    """Return the defaults of a role. A renamed variable has the value that it gets if its earlier name is not set."""
+    defaults = yaml.safe_load((ROOT / "roles" / role / "defaults" / "main.yml").read_text())
+    for name, value in defaults.items():
+        if match := re.fullmatch(
+            rf"{{{{ lookup\('custodes.security_dr.renamed', '{name}', default=(.*)\) }}}}", str(value)
+        ):
+            defaults[name] = ast.literal_eval(match[1])
+    return defaults
 
 
 def read_galaxy() -> dict[str, Any]:

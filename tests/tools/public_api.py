@@ -24,7 +24,7 @@ from ansible.utils.vars import merge_hash
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from lab.situations import read_rules
-from tools.checkout import ROOT, read_galaxy
+from tools.checkout import ROOT, read_galaxy, role_defaults
 
 RELEASED = ROOT / "tests" / "public_api.json"
 SECTIONS = {
@@ -76,7 +76,7 @@ def _list_plugin(path: str, file: Path) -> Entries:
 def _list_roles_and_playbooks() -> Entries:
     for file in ROOT.glob("roles/*/meta/argument_specs.yml"):
         yield (path := f"role/{file.parts[-3]}"), ""
-        defaults = yaml.safe_load((file.parents[1] / "defaults" / "main.yml").read_text())
+        defaults = role_defaults(file.parts[-3])
         # A default with a template can change its wording and keep its meaning.
         plain = {name: {"default": value} for name, value in defaults.items() if "{{" not in str(value)}
         for spec in yaml.safe_load(file.read_text())["argument_specs"].values():

@@ -50,5 +50,7 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
 def test_documented_playbooks_match_the_playbook_files() -> None:
     documented_names = re.findall(r"^\| `([\w-]+\.yml)` \|", (REFERENCE / "contents.md").read_text(), re.MULTILINE)
     assert sorted(documented_names) == sorted(
-        path.name for path in (ROOT / "playbooks").glob("*.yml") if path.name != "recover_vault.yml"
+        path.name
+        for path in (ROOT / "playbooks").glob("*.yml")
+        if path.name != "recover_vault.yml" and not path.is_symlink()
     )

@@ -10,7 +10,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-import yaml
+from tools.checkout import role_defaults
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -75,5 +75,5 @@ def test_runbook_has_the_standard_sections(page: Path) -> None:
 
 def test_drill_guide_lists_each_part_with_its_default_objective() -> None:
     rows = re.findall(r"^\| `(\w+)` \|.*\| (\d+) s \|$", (DOCS / "guides" / "drills.md").read_text(), re.MULTILINE)
-    defaults = yaml.safe_load((ROOT / "roles/dr_drill/defaults/main.yml").read_text())
+    defaults = role_defaults("dr_drill")
     assert rows == [(part, str(defaults[f"dr_drill_{part}_objective"])) for part in defaults["dr_drill_parts"]]

@@ -33,7 +33,7 @@ def python_files(*directories: str) -> list[Path]:
 
 MODULES = [path for path in python_files("plugins/modules") if not path.name.startswith("_")]
 MODULE_UTILS = python_files("plugins/module_utils")
-PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml"))
+PLAYBOOKS = sorted(path for path in (ROOT / "playbooks").glob("*.yml") if not path.is_symlink())
 
 each_module = pytest.mark.parametrize("module", MODULES, ids=lambda path: path.stem)
 

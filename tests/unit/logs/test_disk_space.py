@@ -11,8 +11,8 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import disk, fluent_bit, preflight
+from tools.checkout import role_defaults
 
 GB = 10**9
 ROLE = Path(__file__).resolve().parents[3] / "roles/fluent_bit"
@@ -73,7 +73,7 @@ def test_too_few_inodes_are_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 def test_the_defaults_fit_a_disk_of_20_gb(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, free: int, fits: bool
 ) -> None:
-    variables = yaml.safe_load((ROLE / "defaults/main.yml").read_text())
+    variables = role_defaults("fluent_bit")
     defaults = {name.removeprefix("fluent_bit_"): value for name, value in variables.items()}
     options = {
         **{name: defaults[name] for name in ("inputs", "queue_max_bytes", "dead_letter_max_bytes", "bytes_per_second")},

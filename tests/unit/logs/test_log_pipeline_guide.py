@@ -19,12 +19,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.outputs 
     SECONDARY,
     TYPES,
 )
+from tools.checkout import role_defaults
 
 ROOT = Path(__file__).resolve().parents[3]
 GUIDE = (ROOT / "docs/guides/log-pipeline.md").read_text()
 EXAMPLES: list[dict[str, Any]] = [yaml.safe_load(text) for text in re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)]
 SPECS = yaml.safe_load((ROOT / "roles/fluent_bit/meta/argument_specs.yml").read_text())["argument_specs"]["main"]
-DEFAULTS = yaml.safe_load((ROOT / "roles/fluent_bit/defaults/main.yml").read_text())
+DEFAULTS = role_defaults("fluent_bit")
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=",".join)

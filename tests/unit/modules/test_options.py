@@ -24,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.doc_fragments import (
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils import module as glue
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
+from tools.checkout import role_defaults
 from unit.modules.runner import PACKAGE, Spec, accepted_options, documented_options
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -101,7 +102,7 @@ class TestRole:
         assert all(name.startswith(f"__{role.name}_") for name in (load(vars_file) if vars_file.exists() else {}))
 
     def test_documented_defaults_are_the_actual_ones(self, role: Path) -> None:
-        defaults = load(role / "defaults" / "main.yml")
+        defaults = role_defaults(role.name)
         for name, option in self.options(role).items():
             if "default" in option:
                 assert defaults[name] == option["default"], name

@@ -1,0 +1,1 @@
+deploy_host_detection.yml

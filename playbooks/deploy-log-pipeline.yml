@@ -1,0 +1,1 @@
+deploy_log_pipeline.yml

@@ -1,0 +1,1 @@
+deploy_monitoring.yml

@@ -1,0 +1,1 @@
+dr_drill.yml

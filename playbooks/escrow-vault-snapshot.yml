@@ -1,0 +1,1 @@
+escrow_vault_snapshot.yml

@@ -1,0 +1,1 @@
+prove_log_pipeline.yml

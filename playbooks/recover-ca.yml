@@ -1,0 +1,1 @@
+recover_ca.yml

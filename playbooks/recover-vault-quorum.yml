@@ -1,0 +1,1 @@
+recover_vault_quorum.yml

@@ -1,0 +1,1 @@
+rotate_root_ca.yml

@@ -1,0 +1,1 @@
+schedule_dr_drill.yml

@@ -1,0 +1,1 @@
+verify_drill_records.yml
