@@ -72,7 +72,7 @@ def test_install_upgrade_and_recover(tmp_path: Path, product: str) -> None:
 
         site.variables["vault_server_binary"] = "/srv/new"
         with keep_reading(clients) as reads:
-            site.run("deploy_vault", vault_server_auth=login)
+            site.run("deploy_vault", vault_server_auth=login, vault_server_upgrade_snapshot_directory=str(tmp_path))
         [new_version] = {client.seal_status["version"] for client in clients}
         assert new_version != old_version
         failed_reads = sum(not read.result() for read in reads)
