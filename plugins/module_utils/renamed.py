@@ -51,6 +51,12 @@ DETECTION_RULES = {
 
 ALERTS = {"HostDetectionBlind": "HostDetectionBlindSpots"}
 METRICS = {"host_detection_blind": "host_detection_blind_spots"}
+REPORTS = {
+    "detect": {"blind": "blind_spots"},
+    "watchdog": {"blind": "blind_spots", "looked": "checked_at", "silent": "failure_seconds"},
+}
+"""Keys in the output of ``custodes COMMAND --json``."""
+EVIDENCE = {"what": "differences"}
 DRILL_PARTS = {"watchers": "monitoring"}
 
 RESULTS = {

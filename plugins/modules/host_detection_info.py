@@ -133,6 +133,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.errors import DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import AGENT_SETTINGS, NEVER, RESULTS
 
 
 def main() -> None:
@@ -145,6 +146,7 @@ def main() -> None:
         vault=False,
         # This option may contain secrets, and Ansible logs options on the host. See also no_log_values below.
         private=["config"],
+        earlier_keys=RESULTS["host_detection_info"],
     )
     # Mask only the secrets. Otherwise Ansible would mask every configuration value in the findings.
     module.no_log_values = set(inline_secrets(module.params["config"] or {}))
@@ -156,6 +158,10 @@ def main() -> None:
         if config is None and Path(module.params["path"]).exists():
             config = read_config(module.params["path"], os.environ)
         report = job.preview(Settings.from_config(config or {}, time.time(), VERSION), VERSION)
+        for section in ("persistence", "processes"):
+            for name in sorted(AGENT_SETTINGS.keys() & ((config or {}).get(section) or {})):
+                message = f"{section}.{name} is deprecated. Use {section}.{AGENT_SETTINGS[name]}."
+                module.deprecate(message, date=NEVER, collection_name="custodes.security_dr")
         del report["delivery"], report["problem"]
         return {"changed": False, **report}
 

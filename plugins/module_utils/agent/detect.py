@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Optional, TextIO
 from ..errors import ConfigError, CustodesError
 from ..host.files import FileError, new_file, read_regular
 from ..host.untrusted import MAX_BYTES
+from ..renamed import REPORTS, with_earlier_keys
 from .client import SOCKET_VARIABLE
 from .config import read_config
 from .version import VERSION
@@ -203,7 +204,7 @@ def _format(report: Mapping[str, Any], *, as_json: bool) -> str:
     from ..detection.report import format_report  # noqa: PLC0415 - as above
 
     if as_json:
-        return json.dumps(report, sort_keys=True) + "\n"
+        return json.dumps(with_earlier_keys(report, REPORTS["detect"]), sort_keys=True) + "\n"
     if not report:
         return "There is no recorded run. To scan now, run: custodes detect\n"
     return format_report(report)

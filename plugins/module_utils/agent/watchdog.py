@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..errors import ConfigError, CustodesError
+from ..renamed import REPORTS, with_earlier_keys
 from ..text import escape_line
 from .config import read_config
 from .version import VERSION
@@ -56,6 +57,7 @@ class Watchdog:
                 report = job.run(settings, VERSION)
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
+        report = with_earlier_keys(report, REPORTS["watchdog"])
         out.write(json.dumps(report, sort_keys=True) + "\n" if options.json else format_report(report))
         return FAILED if report.get("problem") and options.run else OK
 

@@ -16,7 +16,7 @@ from functools import lru_cache
 from typing import Any, NamedTuple, Optional
 
 from ..host.files import Name, explain, new_file
-from ..host.untrusted import load_json
+from ..host.untrusted import load_json, parse_timestamp
 from .budgets import Budget, LimitExceededError
 from .errors import DetectionError
 from .findings import Finding, create_finding
@@ -51,11 +51,16 @@ class BaselineDamaged(DetectionError):  # noqa: N818
     """A baseline exists but cannot be read or trusted."""
 
 
+class BaselineTooNew(DetectionError):  # noqa: N818
+    """A later release has written the baseline."""
+
+
 class Baseline(NamedTuple):
     """The known good items by path, with the hostname and the time (ISO 8601, UTC) when they were recorded.
 
     `timestamp` is the same time in seconds since the epoch. `listeners` has the values of listeners.get_identity.
     `packaged` has the paths that belonged to a package, because the database forgets the files of a removed package.
+    If `version` is 1, see earlier_baseline.py.
     """
 
     items: Mapping[str, Item]
@@ -64,6 +69,7 @@ class Baseline(NamedTuple):
     timestamp: float = 0
     listeners: Sequence[str] = ()
     packaged: Sequence[str] = ()
+    version: int = VERSION
 
     def is_older_than(self, reader: Reader, path: str) -> bool:
         """Return whether the content or the status of a file changed after the baseline was written."""
@@ -94,7 +100,7 @@ def write(
     baseline = Baseline(
         dict(items), os.uname().nodename if host is None else host, written, now, sorted(listeners), sorted(packaged)
     )
-    content = {"version": VERSION, **baseline._asdict()}
+    content = baseline._asdict()
     # JSON escapes preserve the lone surrogates that represent bytes outside UTF-8 in a name.
     text = json.dumps(content, ensure_ascii=True, sort_keys=True, separators=(",", ":")).encode()
     with new_file(path) as file:
@@ -107,8 +113,9 @@ def load(path: Name) -> Baseline:
 
     Raises:
         BaselineMissing: the file does not exist.
-        BaselineDamaged: the file cannot be read, does not match its checksum, has another format version, belongs to
-            another user, or is writable by others.
+        BaselineDamaged: the file cannot be read, does not match its checksum, belongs to another user, or is
+            writable by others.
+        BaselineTooNew: the file has a later format version.
     """
     try:
         text = _read(path)
@@ -126,13 +133,20 @@ def _parse(text: bytes, path: str) -> Baseline:
         raise BaselineDamaged(f"{path} was modified or damaged: its checksum does not match. {_CONSEQUENCE}")
     try:
         content = load_json(parts[2], surrogates=True)
-        if content["version"] != VERSION:
-            raise BaselineDamaged(
-                f"{path} has format version {content['version']!r:.20}; this agent needs {VERSION}. {_CONSEQUENCE}"
+        if (version := content["version"]) > VERSION:
+            raise BaselineTooNew(
+                f"{path} has format version {version!r:.20}; this agent reads up to {VERSION}. The file is unchanged. "
+                "No changed file or account is reported until you install the release that wrote it."
             )
         items = {name: _parse_item(fields) for name, fields in content["items"].items()}
-        lists = (list(map(str, content[name])) for name in ("listeners", "packaged"))
-        return Baseline(items, str(content["host"]), str(content["written"]), float(content["timestamp"]), *lists)
+        if version == 1:
+            # This version has only the second in which it was written.
+            end = parse_timestamp(content["written"]) + 1
+            return Baseline(items, str(content["host"]), content["written"], end, version=1)
+        listeners, packaged = (list(map(str, content[name])) for name in ("listeners", "packaged"))
+        return Baseline(
+            items, str(content["host"]), str(content["written"]), float(content["timestamp"]), listeners, packaged
+        )
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise BaselineDamaged(f"{path} does not contain a valid baseline: {error!r:.80}. {_CONSEQUENCE}") from error
 

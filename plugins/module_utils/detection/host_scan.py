@@ -11,8 +11,8 @@ from contextlib import nullcontext
 from typing import Any, NamedTuple, Optional
 
 from ..host.files import FileError
-from . import allowlist, baseline, programs, sweep
-from .baseline import Baseline, BaselineDamaged, BaselineMissing
+from . import allowlist, baseline, earlier_baseline, programs, sweep
+from .baseline import Baseline, BaselineDamaged, BaselineMissing, BaselineTooNew
 from .findings import Finding, Scan, create_finding
 from .inventory import Inventory, Reader, empty_inventory, merge
 from .items import Item
@@ -78,6 +78,13 @@ def scan_host(
                 scans["listeners"] = Scan(list(settings.listeners.expired), scans["listeners"].blind_spots)
             except FileError as error:
                 problems.append(str(error))
+        if old and old.version == 1:
+            old = earlier_baseline.complete(old, inventory, reader, scan_state.notes, now)
+            findings.append(earlier_baseline.describe(settings.baseline_file, scan_state.notes))
+            # The release that wrote this baseline had no sweep, so the first one is due after the upgrade.
+            last_sweep = last_sweep._replace(time=max(last_sweep.time, scan_state.notes[earlier_baseline.NOTE]["time"]))
+        elif old:
+            scan_state.notes.pop(earlier_baseline.NOTE, None)
         database = reader.run_once(Database)
         database.previous = scan_state.notes.get("packages", {})
         accept = settings.accept_package_changes
@@ -89,6 +96,8 @@ def scan_host(
             changed.findings, [*inventory.blind_spots, *changed.blind_spots]
         )
         if old:
+            # This resolves the findings of the scans that had no usable baseline.
+            scans["files_without_baseline"] = Scan([], [])
             since = old.timestamp
             scans["packages"] = run_guarded("packages", lambda: integrity.scan(reader, since, last_sweep.modified))
         if accept:
@@ -164,7 +173,7 @@ def _load_baseline(path: str, *, has_run: bool) -> tuple[Optional[Baseline], str
     """Return the baseline, its state for the report, and the findings about it."""
     try:
         return baseline.load(path), "compared", []
-    except BaselineDamaged as error:
+    except (BaselineDamaged, BaselineTooNew) as error:
         return None, "damaged", [create_finding("baseline.damaged", path, str(error), {}, [])]
     except BaselineMissing as error:
         if has_run:

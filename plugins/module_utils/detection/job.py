@@ -16,7 +16,7 @@ from ..host.files import FileError
 from ..host.run_lock import BusyError, locked
 from ..notify import delivery, spool
 from . import alert_log as alerts
-from . import baseline, programs, sweep
+from . import baseline, earlier_baseline, programs, sweep
 from .baseline import Baseline, BaselineDamaged, BaselineMissing
 from .errors import DetectionError
 from .findings import Finding, Scan, create_finding, one_line
@@ -296,6 +296,9 @@ def rebaseline(
         with programs.start(settings, root) as running_programs:
             reader, inventory = collect_inventory(settings, root, old, sweep.load(settings.sweep_file, old).privileged)
             listeners = list_listeners(running_programs.finish()["listeners"])
+        scan_state = ScanState.load(settings.state_file)
+        if old and old.version == 1:
+            old = earlier_baseline.complete(old, inventory, reader, scan_state.notes, now)
         changed = diff_items(old.items, inventory.items) if old else []
         lines = [
             baseline.describe_change(change, reader) for change in changed if not _is_unreadable(change, inventory)
@@ -306,9 +309,10 @@ def rebaseline(
             lines += [finding.summary for finding in integrity.scan(reader, old.timestamp, modified).findings]
         else:
             lines.append("There is no usable baseline, so no change can be listed. A backdoor would be accepted too.")
-        past = [
-            entry.finding for entry in ScanState.load(settings.state_file).open_findings.values() if entry.is_one_shot
-        ]
+        if old and old.version == 1:
+            lines.append(earlier_baseline.describe(settings.baseline_file, scan_state.notes).summary)
+            lines += [f"Not in the old baseline: {name}" for name in earlier_baseline.list_accounts(scan_state.notes)]
+        past = [entry.finding for entry in scan_state.open_findings.values() if entry.is_one_shot]
         lines += [f"Closes {one.rule} for {one.subject}: {one.summary}" for one in past if one.severity != "info"]
         lines += [f"Not scanned, so the old baseline applies: {message}" for message in inventory.blind_spots]
     # Release the lock while waiting for the operator's answer, so that scheduled scans can run.

@@ -10,6 +10,7 @@ from datetime import datetime
 from typing import Any
 
 from ..host.textfile import Family, render_gauges
+from ..renamed import METRICS
 from .rules import SEVERITIES
 
 PREFIX = "host_detection_"
@@ -52,6 +53,12 @@ def render(report: Mapping[str, Any], ended: float) -> str:
         ),
         *((f"delivery_{name}", text, [({}, delivery.get(name))]) for name, text in _DELIVERY.items()),
         ("agent_info", "Version of the agent.", [({"version": str(report.get("version"))}, 1)]),
+    ]
+    families += [
+        (earlier.removeprefix(PREFIX), f"Deprecated name of {successor}.", samples)
+        for name, _text, samples in families
+        for earlier, successor in METRICS.items()
+        if successor == PREFIX + name
     ]
     return render_gauges(PREFIX, families)
 

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, Optional
 from ..host.files import FileError, explain, new_file, read_json, write_json
 from ..host.paths import make_directory
 from ..notify.events import SEVERITIES
+from ..renamed import REPORTS, with_earlier_keys
 from ..text import escape_line
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
@@ -116,7 +117,8 @@ def _write(directory: Path, hosts: Hosts, unfinished: Iterable[str], now: dateti
         make_directory(directory)
     except OSError as error:
         raise FileError(f"Cannot create {directory}: {explain(error)}. Choose a directory that is writable.") from error
-    write_json(directory / SUMMARY, {"updated": now.strftime("%Y-%m-%dT%H:%M:%SZ"), "hosts": hosts})
+    hosts = {host: with_earlier_keys(entry, REPORTS["detect"]) for host, entry in hosts.items()}
+    write_json(directory / SUMMARY, {"version": 1, "updated": now.strftime("%Y-%m-%dT%H:%M:%SZ"), "hosts": hosts})
     with new_file(directory / UNFINISHED) as file:
         file.write("".join(f"{host}\n" for host in unfinished).encode())
 

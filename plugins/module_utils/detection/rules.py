@@ -260,6 +260,11 @@ RULES = {
         "info", "", "a baseline was created on a host that had none",
         advice="If you expected a new baseline, no action is needed. Everything on the host now counts as legitimate.",
     ),
+    "baseline.incomplete": Rule(
+        "low", "", "the baseline has an earlier format that lacks accounts and some files; medium if accounts changed",
+        advice="Review the other findings, and the accounts that this command lists before it asks: custodes detect "
+        "--rebaseline",
+    ),
     "baseline.missing": Rule(
         "high", "T1070.004", "the baseline was removed",
         advice=_BASELINE_ADVICE,

@@ -24,7 +24,8 @@ import hashlib
 import json
 import os
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
 from ..host.directories import open_directory
@@ -32,6 +33,8 @@ from ..host.files import FileError, Name, explain, is_refusal, new_file
 from ..host.paths import open_for_reading, split
 from ..host.untrusted import load_json
 from ..notify.events import RULES_OF_ANY_USER
+from ..renamed import DETECTION_RULES, EVIDENCE, with_earlier_keys
+from . import earlier_state
 from .errors import DetectionError
 from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES
@@ -89,7 +92,7 @@ class ScanState:
         load_error: why the state file was invalid, or "". If set, update() reports it and save() backs up the file.
     """
 
-    def __init__(self, load_error: str = "") -> None:
+    def __init__(self, load_error: str = "", damaged_file: Optional[Name] = None) -> None:
         self.open_findings: dict[str, OpenFinding] = {}
         self.pending: list[Event] = []
         self.delivery: dict[str, Any] = {}
@@ -98,38 +101,72 @@ class ScanState:
         self.scan_count = 0
         self.notes: dict[str, Any] = {}
         self.load_error = load_error
+        self._damaged_files = [os.fspath(damaged_file)] if damaged_file else []
+        self._earlier_file = ""
 
     @classmethod
     def load(cls, path: Name) -> ScanState:
-        """Load a file without changing it. Return an empty state if the file is missing or damaged.
+        """Load a file, and the state of an earlier release next to it. Change neither.
 
-        Raises DetectionError if this user lacks permission to read the file.
+        A file that is missing or damaged counts as empty, see `load_error`.
+        Raises DetectionError if this user lacks permission to read a file, or a later release has written it.
         """
+        scan_state = cls._load_file(path, "scan_state", dict) or cls()
+        earlier_path = os.path.join(os.path.dirname(path), earlier_state.NAME)
+        if earlier := cls._load_file(earlier_path, earlier_state.ROOT_KEY, earlier_state.convert):
+            scan_state.merge(earlier, earlier_path)
+        return scan_state
+
+    @classmethod
+    def _load_file(cls, path: Name, root_key: str, convert: Callable[[Any], dict[str, Any]]) -> Optional[ScanState]:
         try:
             with open_for_reading(path, own=True) as file:
                 data = file.read(min(os.fstat(file.fileno()).st_size, MAX_STATE_BYTES))
         except FileNotFoundError:
-            return cls()
-        except PermissionError as error:
-            if is_refusal(error):
-                return cls(load_error=explain(error))
-            raise DetectionError(f"Cannot read {path}: {explain(error)}. Run this as root.") from error
+            return None
         except OSError as error:
-            return cls(load_error=explain(error))
-        end = len(data) - len(_TAIL % bytes(64))
-        digest = hashlib.sha256(memoryview(data)[len(_HEAD) : max(end, 0)])
-        if not data.startswith(_HEAD) or data[end:] != _TAIL % digest.hexdigest().encode():
-            return cls(load_error="its checksum does not match")
+            if isinstance(error, PermissionError) and not is_refusal(error):
+                raise DetectionError(f"Cannot read {path}: {explain(error)}. Run this as root.") from error
+            return cls(explain(error), path)
+        head, end = b'{"%s":' % root_key.encode(), len(data) - len(_TAIL % bytes(64))
+        digest = hashlib.sha256(memoryview(data)[len(head) : max(end, 0)]).hexdigest()
+        if not data.startswith(head) or data[end:] != _TAIL % digest.encode():
+            return cls("its checksum does not match", path)
         try:
-            return cls._from_json(load_json(data, max_bytes=MAX_STATE_BYTES, surrogates=True)["scan_state"])
+            content = load_json(data, max_bytes=MAX_STATE_BYTES, surrogates=True)[root_key]
+            if content["format"] > FORMAT_VERSION:
+                raise DetectionError(
+                    f"{path} has format version {content['format']!r:.20}; this agent reads up to {FORMAT_VERSION}. "
+                    "The file is unchanged. Install the release that wrote it."
+                )
+            return cls._from_json(convert(content))
         except (ValueError, KeyError, TypeError, AttributeError) as error:
-            # Another version has written the file, or someone has forged the checksum.
-            return cls(load_error=f"its content is invalid, {type(error.__cause__ or error).__name__}: {error}")
+            # Someone has forged the checksum.
+            return cls(f"its content is invalid, {type(error.__cause__ or error).__name__}: {error}", path)
+
+    def merge(self, earlier: ScanState, path: str) -> None:
+        """Add the state of an earlier release. `save` then removes its file at `path`."""
+        self._earlier_file = path
+        self.load_error = self.load_error or earlier.load_error
+        self._damaged_files += earlier._damaged_files
+        # A run may have been killed after it saved the merged state, and before it removed the file.
+        if earlier.load_error or self.notes.get("merged") == earlier.notes["merged"]:
+            return
+        self.notes.update(earlier.notes)
+        # An earlier "resolved" must not close a finding that is open again.
+        self.pending[:0] = [
+            event
+            for event in earlier.pending
+            if event["state"] != "resolved" or event["fingerprint"] not in self.open_findings
+        ]
+        self.open_findings = {**earlier.open_findings, **self.open_findings}
+        self.delivery = earlier_state.merge_spools(earlier.delivery, self.delivery)
+        self.scan_count = max(self.scan_count, earlier.scan_count)
+        self.last_run = self.last_run or earlier.last_run
+        self.log_checkpoint = self.log_checkpoint or earlier.log_checkpoint
 
     @classmethod
     def _from_json(cls, content: Mapping[str, Any]) -> ScanState:
-        if content["format"] != FORMAT_VERSION:
-            raise ValueError(f"format {content['format']}, this version needs {FORMAT_VERSION}")
         scan_state = cls()
         scan_state.open_findings = {name: _parse_open_finding(row) for name, row in content["episodes"].items()}
         scan_state.scan_count, scan_state.notes = content["scans"], content.get("notes", {})
@@ -142,16 +179,19 @@ class ScanState:
 
         If `sync` is false, do not wait for the disk. This is sufficient if there is nothing new to store.
         """
-        if self.load_error:
-            back_up_damaged_file(os.fspath(path))
+        for damaged_file in self._damaged_files:
+            back_up_damaged_file(damaged_file)
         digest = hashlib.sha256()
-        with new_file(path, sync=sync) as file:
+        with new_file(path, sync=sync or bool(self._earlier_file)) as file:
             file.write(_HEAD)
             for chunk in self._encode_chunks():
                 digest.update(chunk)
                 file.write(chunk)
             file.write(_TAIL % digest.hexdigest().encode())
-        self.load_error = ""
+        if self._earlier_file:
+            with suppress(OSError):
+                os.unlink(self._earlier_file)
+        self.load_error, self._damaged_files, self._earlier_file = "", [], ""
 
     def update(self, scans: Mapping[str, Scan], now: float, host: str, reminder_seconds: float) -> list[Event]:
         """Record the results of the scanners. Return the resulting events and add them to `pending`.
@@ -238,6 +278,13 @@ class ScanState:
                 other = findings.get(finding.fingerprint)
                 if other is None or _rank(finding) > _rank(other[1]):
                     findings[finding.fingerprint] = name, finding
+        # Receivers know an open finding by its fingerprint, so it keeps an earlier rule name until it is resolved.
+        for fingerprint, entry in self.open_findings.items():
+            if rule := DETECTION_RULES.get(entry.finding.rule):
+                successor = entry.finding._replace(rule=rule).fingerprint
+                if successor in findings:
+                    name, finding = findings[successor] if successor in self.open_findings else findings.pop(successor)
+                    findings[fingerprint] = name, finding._replace(rule=entry.finding.rule)
         ordered = sorted(findings.items(), key=lambda item: -_rank(item[1][1]))
         return dict(ordered), {name: not scan.blind_spots for name, scan in all_scans.items()}
 
@@ -329,7 +376,7 @@ def _rank(finding: Finding) -> int:
 def _build_event_fields(entry: OpenFinding) -> dict[str, Any]:
     finding = entry.finding
     # Another version may have had a rule that does not exist in this version.
-    rule = RULES.get(finding.rule)
+    rule = RULES.get(DETECTION_RULES.get(finding.rule, finding.rule))
     return {
         "fingerprint": finding.fingerprint,
         "rule": finding.rule,
@@ -337,7 +384,7 @@ def _build_event_fields(entry: OpenFinding) -> dict[str, Any]:
         "technique": rule.technique if rule else "",
         "subject": finding.subject,
         "summary": finding.summary,
-        "evidence": finding.evidence,
+        "evidence": with_earlier_keys(finding.evidence, EVIDENCE),
         "advice": rule.advice if rule else "",
         "first_seen": format_utc(entry.first_seen),
         "last_seen": format_utc(entry.last_seen),

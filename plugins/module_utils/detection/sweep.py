@@ -13,11 +13,13 @@ from typing import NamedTuple, Optional
 
 from ..host.files import FileError, read_own_json, write_json
 from .baseline import Baseline
+from .errors import DetectionError
 from .inventory import Reader
 from .packages import RPM, Database
 from .procfs import Proc
 from .scanners import hiding, privileges
 
+VERSION = 1
 MAX_SUSPECTS = 2000
 """Maximum number of paths of each kind, because each scan checks them."""
 MAX_AGE_SECONDS = 3 * 86400
@@ -57,9 +59,22 @@ class Sweep(NamedTuple):
 
 def load(path: str, baseline: Optional[Baseline]) -> Sweep:
     """Return the last sweep, or an empty one if none has run since the baseline was written."""
+    try:
+        return _load(path, baseline)
+    except DetectionError as error:
+        return Sweep(problems=[str(error)])
+
+
+def _load(path: str, baseline: Optional[Baseline]) -> Sweep:
     empty = Sweep(baseline.timestamp, baseline.timestamp) if baseline else Sweep()
     try:
-        sweep = Sweep(**read_own_json(path))
+        content = read_own_json(path)
+        if (version := content.pop("version", 1)) > VERSION:
+            raise DetectionError(
+                f"{path} has format version {version!r:.20}; this agent reads up to {VERSION}. The file is unchanged. "
+                "Install the release that wrote it."
+            )
+        sweep = Sweep(**content)
         is_valid = all(isinstance(item, str) for item in (*sweep.privileged, *sweep.modified, *sweep.problems))
         if is_valid and sweep.time >= 0 and min(sweep.pids, default=1) > 0:
             return sweep if baseline and sweep.baseline == baseline.timestamp else empty
@@ -71,14 +86,14 @@ def load(path: str, baseline: Optional[Baseline]) -> Sweep:
 
 
 def run(path: str, baseline: Baseline, reader: Reader, now: float) -> Sweep:
-    """Sweep the host, and write the result to `path`. Raises FileError."""
+    """Sweep the host, and write the result to `path`. Raises FileError, DetectionError."""
+    known = _load(path, baseline).known
     problems: list[str] = []
     found = privileges.walk(reader, "/"), _list_modified(reader.run_once(Database).kind, problems)
     privileged, modified = ([*islice(paths, MAX_SUSPECTS + 1)] for paths in found)
     if max(len(privileged), len(modified)) > MAX_SUSPECTS:
         problems.append(f"The sweep found more than {MAX_SUSPECTS} privileged or modified files, and stopped.")
     unchanged = {path for path in (*privileged, *modified) if not baseline.is_older_than(reader, path)}
-    known = load(path, baseline).known
     unchanged &= unchanged if known is None else set(known)
     proc = Proc(f"{reader.root}/proc")
     pids: list[str] = []
@@ -88,7 +103,7 @@ def run(path: str, baseline: Baseline, reader: Reader, now: float) -> Sweep:
         problems.append(f"The sweep cannot read {proc.root}: {error.strerror}.")
     privileged, modified = ([path for path in paths if path not in unchanged] for paths in (privileged, modified))
     sweep = Sweep(now, baseline.timestamp, sorted(unchanged), privileged, modified, list(map(int, pids)), problems)
-    write_json(path, sweep._asdict())
+    write_json(path, {"version": VERSION, **sweep._asdict()})
     return sweep
 
 

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any, Union
 
 from ..errors import ConfigError
+from ..renamed import AGENT_SETTINGS
 
 Kind = Union[type, tuple[type, ...]]
 
@@ -28,6 +29,11 @@ def read(config: Any, section: str, spec: Mapping[str, tuple[Kind, Any]]) -> dic
     if not isinstance(config, (Mapping, type(None))):
         raise ConfigError(f"Configuration {location} must be an object, not {_describe_type(config)}.")
     values = {name: value for name, value in (config or {}).items() if value is not None}
+    for earlier, name in AGENT_SETTINGS.items():
+        if earlier in values and name in spec:
+            if name in values:
+                raise ConfigError(f"Configuration {location} sets '{name}' and its earlier name. Remove '{earlier}'.")
+            values[name] = values.pop(earlier)
     unknown = sorted(set(values) - set(spec))
     if unknown:
         raise ConfigError(

@@ -124,7 +124,7 @@ def test_invalid_content_is_damaged_even_with_a_valid_checksum(path: Path, conte
 
 def test_unsupported_format_version_is_reported(path: Path) -> None:
     write_with_checksum(path, {"version": 99})
-    with pytest.raises(BaselineDamaged, match="has format version 99; this agent needs 2"):
+    with pytest.raises(baseline.BaselineTooNew, match="version 99"):
         load(path)
 
 

@@ -355,11 +355,7 @@ class TestFile:
         assert reloaded.update(make_scans(make_finding("a")), NOW + 1200, "web1", DAY) == []
         assert [row["rule"] for row in reloaded.list_open_findings()] == ["process.miner_name", "state.damaged"]
 
-    def test_file_of_another_format_or_shape_is_damaged(self, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        with monkeypatch.context() as patch:
-            patch.setattr(module, "FORMAT_VERSION", 99)
-            ScanState().save(path)
-        assert "format 99" in ScanState.load(path).load_error
+    def test_file_of_another_shape_is_damaged(self, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         invalid_memory = ScanState()
         invalid_memory.open_findings = {
             "a": module.OpenFinding("x", "1.1", 1, 1, 1, 0, False, "new", make_finding("a"))
