@@ -81,7 +81,7 @@
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: monitoring}
       when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
-      tags: monitoring
+      tags: [monitoring, watchers]
 
     - name: Write the record and the report
       ansible.builtin.import_role:

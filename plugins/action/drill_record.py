@@ -16,12 +16,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors 
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill, render_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import deprecated_aliases
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import earlier_drill
 
-STATES = ["started", "finished", "aborted", "verified"]
+STATES = ["started", "finished", "aborted", "verified", *earlier_drill.STATES]
 SPEC: dict[str, dict[str, Any]] = {
-    "directory": {"type": "path", "required": True},
+    "directory": {"type": "path", "required": True, **deprecated_aliases("folder")},
     "state": {"type": "str", "choices": STATES, "required": True},
     "drill": {
+        **deprecated_aliases("about"),
         "type": "dict",
         "options": {
             "mode": {"type": "str", "choices": ["drill", "rehearsal"], "required": True},
@@ -34,18 +37,21 @@ SPEC: dict[str, dict[str, Any]] = {
         },
     },
     "closed_findings": {
+        **deprecated_aliases("closed"),
         "type": "list",
         "elements": "dict",
         "default": [],
         "options": {name: {"type": "str", "required": True} for name in ("id", "by", "text")},
     },
-    "abort_reason": {"type": "str"},
-    "known_sha256": {"type": "str"},
+    "abort_reason": {"type": "str", **deprecated_aliases("problem")},
+    "known_sha256": {"type": "str", **deprecated_aliases("head")},
     "metrics_file": {"type": "path"},
+    **earlier_drill.SPEC,
 }
 REQUIRED_IF = [
     ("state", "started", ["drill"]),
     ("state", "aborted", ["abort_reason"]),
+    *earlier_drill.REQUIRED_IF,
 ]
 
 
@@ -59,8 +65,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """Run the task."""
         super().run(tmp, task_vars)
         options = self.validate_argument_spec(argument_spec=SPEC, required_if=REQUIRED_IF)[1]
+        uses_earlier_names = earlier_drill.warn_about_earlier_names(SPEC, self._task.args)
         try:
-            return self._run(options, datetime.now(timezone.utc))
+            return earlier_drill.add_earlier_results(self._run(options, datetime.now(timezone.utc)), uses_earlier_names)
         except (DrillError, FileError) as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
 
@@ -69,16 +76,19 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         drill = Drill(directory, check_mode=self._task.check_mode)
         if state == "verified":
             return _verify(directory, options["known_sha256"])
-        if state == "started":
+        if state in ("phase_begun", "phase_ended"):
+            return earlier_drill.record_phase(drill, options, now)
+        if state in ("started", "begun"):
             details = {**options["drill"], "versions": {"collection": VERSION, **options["drill"]["versions"]}}
             return drill.start(details, options["closed_findings"], now)
         result = drill.finish(options["abort_reason"] if state == "aborted" else None, now)
         if options["metrics_file"] and not self._task.check_mode:
             try:
                 textfile.write(options["metrics_file"], render_metrics(chain.read_records(directory)))
-            except FileError as error:
-                # Do not fail here. The record is already written, and the next tasks must still run.
+            except (DrillError, FileError) as error:
                 result["metrics_problem"] = str(error)
+            except Exception as error:  # noqa: BLE001 - the record is written, and the next task must still sign it
+                result["metrics_problem"] = f"Cannot compute the metrics from the records in {directory}: {error!r}."
         return result
 
 

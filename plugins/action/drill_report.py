@@ -24,6 +24,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
     read_regular,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import deprecated_aliases
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.earlier_drill import warn_about_earlier_names
+
+SPEC: dict[str, dict[str, Any]] = {
+    "directory": {"type": "path", "required": True, **deprecated_aliases("folder")},
+    "html": {"type": "path"},
+    "markdown": {"type": "path"},
+    "today": {"type": "str"},
+}
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -35,15 +44,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
         super().run(tmp, task_vars)
-        options = self.validate_argument_spec(
-            argument_spec={
-                "directory": {"type": "path", "required": True},
-                "html": {"type": "path"},
-                "markdown": {"type": "path"},
-                "today": {"type": "str"},
-            },
-            required_one_of=[("html", "markdown")],
-        )[1]
+        options = self.validate_argument_spec(argument_spec=SPEC, required_one_of=[("html", "markdown")])[1]
+        warn_about_earlier_names(SPEC, self._task.args)
         try:
             today = str(date.fromisoformat(options["today"]) if options["today"] else datetime.now(timezone.utc).date())
         except ValueError:

@@ -36,9 +36,9 @@ options:
     required: true
   state:
     description:
-      - V(injected) injects the fault. V(rolled_back) rolls it back.
+      - V(injected) injects the fault. V(rolled_back) rolls it back. V(undone) is a deprecated name of V(rolled_back).
     type: str
-    choices: [injected, rolled_back]
+    choices: [injected, rolled_back, undone]
     default: injected
   systemd_unit:
     description:
@@ -87,6 +87,7 @@ options:
       rollback:
         description:
           - Command that rolls the fault back. It must be safe to run twice.
+        aliases: [undo]
         type: list
         elements: str
         required: true
@@ -99,6 +100,7 @@ options:
   rollback_after:
     description:
       - Seconds until the rollback timer rolls the fault back.
+    aliases: [seconds]
     type: float
     default: 600.0
   wait:
@@ -111,6 +113,7 @@ options:
     description:
       - Directory for the state of the injected faults. The module refuses a directory that another user can write to or
         replace, because that user could change the rollback command that is saved there.
+    aliases: [folder]
     type: path
     default: /run/custodes-drill
 """
@@ -160,13 +163,14 @@ stopped:
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import earlier, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault, systemd_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor, describe_command
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import NEVER, deprecated_aliases
 
 _COMMAND = {"type": "list", "elements": "str", "required": True}
 
@@ -176,7 +180,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "name": {"type": "str", "required": True},
-            "state": {"type": "str", "choices": ["injected", "rolled_back"], "default": "injected"},
+            "state": {"type": "str", "choices": ["injected", "rolled_back", "undone"], "default": "injected"},
             "systemd_unit": {"type": "str"},
             "kubernetes": {
                 "type": "dict",
@@ -187,17 +191,34 @@ def main() -> None:
                     "context": {"type": "str"},
                 },
             },
-            "commands": {"type": "dict", "options": {"inject": _COMMAND, "rollback": _COMMAND, "check": _COMMAND}},
+            "commands": {
+                "type": "dict",
+                "options": {
+                    "inject": _COMMAND,
+                    "rollback": {**_COMMAND, **deprecated_aliases("undo")},
+                    "check": _COMMAND,
+                },
+            },
             "stop_condition": {"type": "dict", "options": stop_condition.SPEC},
-            "rollback_after": {"type": "float", "default": 600.0},
+            "rollback_after": {"type": "float", "default": 600.0, **deprecated_aliases("seconds")},
             "wait": {"type": "float", "default": 60.0},
-            "directory": {"type": "path", "default": str(faults.DIRECTORY)},
+            "directory": {"type": "path", "default": str(faults.DIRECTORY), **deprecated_aliases("folder")},
         },
         vault=False,
         mutually_exclusive=[("systemd_unit", "kubernetes", "commands")],
         required_one_of=[("systemd_unit", "kubernetes", "commands")],
     )
-    module.run(lambda: _apply_state(module))
+    if module.params["state"] == "undone":
+        module.deprecate(
+            "The state undone is deprecated. Use rolled_back.", date=NEVER, collection_name="custodes.security_dr"
+        )
+        module.params["state"] = "rolled_back"
+    module.run(lambda: _with_earlier_keys(_apply_state(module)))
+
+
+def _with_earlier_keys(result: dict[str, Any]) -> dict[str, Any]:
+    fault = result["fault"]
+    return {**result, "fault": fault and {**earlier.downgrade(fault, "fault"), **fault}}
 
 
 def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
@@ -205,7 +226,7 @@ def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
     injector = faults.FaultInjector(Path(options["directory"]))
     fault = _from_options(options)
     if options["state"] == "rolled_back" and module.check_mode:
-        return {"changed": injector.state(fault.name) is not None, "fault": None}
+        return {"changed": injector.state(injector.stored_name(fault.name)) is not None, "fault": None}
     if options["state"] == "rolled_back":
         return injector.roll_back(fault, options["wait"])
     settings = options["stop_condition"]

@@ -37,6 +37,7 @@ options:
   directory:
     description: Directory containing the drill records. It is created with mode 0700. A drill refuses a directory that
       another user can write to.
+    aliases: [folder]
     type: path
     required: true
   state:
@@ -44,11 +45,14 @@ options:
       - V(started) takes the lock and starts a record. The record includes the open findings of the previous drill.
       - V(finished) writes the record of a completed drill. V(aborted) writes the record of an aborted drill.
       - V(verified) verifies the hashes of all records, but not their signatures.
+      - V(begun), V(phase_begun) and V(phase_ended) are deprecated.
+        Use V(started) and M(custodes.security_dr.drill_part).
     type: str
-    choices: [started, finished, aborted, verified]
+    choices: [started, finished, aborted, verified, begun, phase_begun, phase_ended]
     required: true
   drill:
     description: Details of the drill. Required if O(state=started).
+    aliases: [about]
     type: dict
     suboptions:
       mode:
@@ -84,6 +88,7 @@ options:
   closed_findings:
     description:
       - Findings from previous drills to close. Used only if O(state=started).
+    aliases: [closed]
     type: list
     elements: dict
     default: []
@@ -105,17 +110,82 @@ options:
         required: true
   abort_reason:
     description: Reason why the drill was aborted. Required if O(state=aborted).
+    aliases: [problem]
     type: str
   known_sha256:
     description:
       - Hash of a record, from a copy of RV(newest_sha256) that you stored elsewhere. Used only if O(state=verified). If
         this option is not set, the module cannot detect that the newest records were removed.
+    aliases: [head]
     type: str
   metrics_file:
     description:
       - Metrics file for the node_exporter textfile collector. The metrics show when each drill part last passed. Used
         only if O(state=finished) or O(state=aborted).
     type: path
+  phase:
+    description: Deprecated. Use O(custodes.security_dr.drill_part#module:name).
+    type: str
+  title:
+    description: Deprecated. Use O(custodes.security_dr.drill_part#module:title).
+    type: str
+  objective:
+    description: Deprecated. Use O(custodes.security_dr.drill_part#module:objective).
+    type: dict
+    suboptions:
+      what:
+        description: Description of the measured value.
+        type: str
+        required: true
+      at_most:
+        description: Maximum value.
+        type: float
+        required: true
+      unit:
+        description: Unit of the value.
+        type: str
+        default: s
+  told:
+    description: Deprecated. Use O(custodes.security_dr.drill_part#module:result).
+    type: dict
+    suboptions:
+      measured:
+        description: Measured value.
+        type: float
+      measurements:
+        description: Additional values by name.
+        type: dict
+        default: {}
+      fault:
+        description: Fault that M(custodes.security_dr.drill_fault) returned.
+        type: dict
+      evidence:
+        description: Evidence for an auditor.
+        type: list
+        elements: str
+        default: []
+      deviations:
+        description: Deviations from the plan.
+        type: list
+        elements: str
+        default: []
+      findings:
+        description: Problems to resolve.
+        type: list
+        elements: str
+        default: []
+      problem:
+        description: Reason why the part failed.
+        type: str
+      skipped:
+        description: Reason why the part was skipped.
+        type: str
+      owner:
+        description: Owner of new findings.
+        type: str
+      due_days:
+        description: Days until new findings are due.
+        type: int
 """
 
 EXAMPLES = r"""

@@ -32,6 +32,7 @@ options:
   directory:
     description:
       - Directory containing the drill records that M(custodes.security_dr.drill_record) writes.
+    aliases: [folder]
     type: path
     required: true
   html:

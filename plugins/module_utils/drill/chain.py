@@ -17,6 +17,7 @@ from typing import Any, Optional
 
 from ..host.files import FileError, read_json
 from .errors import DrillError
+from .versions import check_version
 
 UNHASHED_FIELDS = ("sha256", "signature")
 """Fields that the hash does not cover."""
@@ -149,6 +150,7 @@ def read_records(directory: Path) -> list[tuple[str, dict[str, Any]]]:
         for name in sorted(path.name for path in directory.glob("drill-*.json")):
             try:
                 records.append((name, read_json(directory / name, unique=True)))
+                check_version(records[-1][1], directory / name)
             except FileError as error:
                 problems.append(str(error))
     except OSError as error:

@@ -16,20 +16,23 @@ import re
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
-from ..host.files import FileError, explain, is_refusal, parse_json, read_at_most, write_json
+from ..host.files import FileError, damaged_file_error, explain, is_refusal, parse_json, read_at_most, write_json
 from ..host.paths import open_private_directory, remove_file
 from ..host.untrusted import MAX_BYTES
-from . import watcher
+from ..renamed import DRILL_PARTS
+from . import earlier, watcher
 from .errors import DrillError, StoppedError
 from .fault_commands import Fault, Run, run_command
 from .kubernetes_fault import kubernetes_fault
 from .rollback_timer import RollbackTimer
 from .stop_condition import StopCondition
 from .times import format_timestamp
+from .versions import SCHEMA_VERSION, check_version
 
 DIRECTORY = Path("/run/custodes-drill")
 _NAME = re.compile(r"[a-z][a-z0-9-]{0,40}\Z")
@@ -143,6 +146,7 @@ class FaultInjector:
             FileError: the state cannot be read.
         """
         _check_name(fault.name)
+        fault = replace(fault, name=self.stored_name(fault.name))
         state = self.state(fault.name)
         if state is None:
             return {"changed": False, "fault": None}
@@ -265,7 +269,8 @@ class FaultInjector:
         return self._directory / f"{name}.json"
 
     def _timer_file(self, name: str) -> Path:
-        return self._directory / f"{name}.rolled-back"
+        earlier_file = self._directory / f"{name}{earlier.TIMER_FILE_SUFFIX}"
+        return earlier_file if earlier_file.exists() else self._directory / f"{name}.rolled-back"
 
     def _stop_file(self, name: str) -> Path:
         return self._directory / f"{name}.stopped"
@@ -276,7 +281,22 @@ class FaultInjector:
         Raises:
             FileError: the state cannot be read, or another user could have written its rollback command.
         """
-        return self._read(self._state_file(name)) or None
+        file = self._state_file(name)
+        state = self._read(file)
+        if not state and not file.exists():
+            return None
+        check_version(state, file)
+        state = earlier.upgrade_fault_state(name, state)
+        if not {"description", "rollback"} <= state.keys():
+            raise damaged_file_error(file, "it is not the state of a fault")
+        return state
+
+    def stored_name(self, name: str) -> str:
+        """Return `name`, or the earlier name of that drill part if an earlier release left its fault behind."""
+        for old, new in DRILL_PARTS.items():
+            if new == name and self.state(name) is None and "timer_unit" in (self.state(old) or {}):
+                return old
+        return name
 
     def _read(self, path: Path) -> dict[str, Any]:
         try:
@@ -305,7 +325,7 @@ class FaultInjector:
                 pass
         except OSError as error:
             raise self._directory_error("create", error) from error
-        write_json(self._state_file(name), state)
+        write_json(self._state_file(name), {**state, "schema_version": SCHEMA_VERSION})
 
     def _delete_state(self, name: str) -> None:
         remove_file(self._state_file(name))

@@ -12,6 +12,7 @@ from typing import Any, Optional
 from ..command_output import hide_in_output
 from ..redaction import Redactor
 from ..text import escape_line, shorten_output
+from .earlier import without_earlier_keys
 from .times import format_timestamp
 
 Result = dict[str, Any]
@@ -101,7 +102,8 @@ def result_from_fault(task: Mapping[str, Any], recorded_fault: Optional[Mapping[
         return {"failure_reason": task.get("msg") or "Cannot roll back the fault: its host is unreachable."}
     fault = recorded_fault
     if task["fault"]:
-        fault = {**task["fault"], "description": f"{task['fault']['description']} on {task['host']}"}
+        fault = without_earlier_keys(task["fault"], "fault")
+        fault["description"] += f" on {task['host']}"
     if not fault or task["state"] == "injected":
         return {"fault": fault}
     if fault["rolled_back_at"]:

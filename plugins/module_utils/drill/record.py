@@ -22,11 +22,12 @@ from ..host.files import FileError, damaged_file_error, explain, parse_json, rea
 from ..host.paths import remove_file
 from ..host.service_paths import make_work_directory
 from ..host.untrusted import MAX_BYTES
-from . import chain
+from ..renamed import DRILL_PARTS
+from . import chain, earlier
 from .errors import DrillError
 from .times import format_timestamp, parse_timestamp
+from .versions import SCHEMA_VERSION, check_version
 
-SCHEMA_VERSION = 1
 JOURNAL = "open.json"
 """Journal of the drill that is running, or of a drill that was killed."""
 PENDING_RESULT_KEY = "pending_result"
@@ -91,7 +92,7 @@ class Drill:
                 f"Cannot start a drill: the records in {self.directory} were tampered with. {' '.join(problems)} "
                 "Keep the directory as evidence, find the cause, and use an empty directory for new drills."
             )
-        findings = _carry_over_findings(records, closed, now)
+        findings = _carry_over_findings([(name, earlier.upgrade(record)) for name, record in records], closed, now)
         if records and f"drill-{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.json" <= records[-1][0]:
             raise DrillError(
                 f"Cannot start a drill: this machine's clock reads {format_timestamp(now)}, but the newest record, "
@@ -101,7 +102,7 @@ class Drill:
             "schema_version": SCHEMA_VERSION,
             "id": f"{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}",
             "mode": details["mode"],
-            "scope": list(details["scope"]),
+            "scope": earlier.upgrade(list(details["scope"]), "scope"),
             "operator": details["operator"],
             "reason": details.get("reason") or "",
             "versions": dict(details.get("versions") or {}),
@@ -122,7 +123,7 @@ class Drill:
         drill = self._current_drill()
         drill["parts"].append(
             {
-                "name": name,
+                "name": DRILL_PARTS.get(name, name),
                 "title": title,
                 "objective": dict(objective),
                 "started_at": format_timestamp(now),
@@ -156,7 +157,7 @@ class Drill:
             FileError: the journal cannot be read or written.
             DrillError: the part was not started.
         """
-        drill = self._current_drill()
+        drill, name = self._current_drill(), DRILL_PARTS.get(name, name)
         part = next((entry for entry in drill["parts"] if entry["name"] == name and entry["finished_at"] is None), None)
         if part is None and self.check_mode:
             return {"changed": True, "drill": drill}
@@ -244,10 +245,11 @@ class Drill:
             return None
         except OSError as error:
             raise FileError(f"Cannot read {path}: {explain(error)}.") from error
+        check_version(drill, path)
         # The ID becomes a part of a file name.
         if not re.fullmatch("[0-9]{8}T[0-9]{6}Z", str(drill.get("id"))):
             raise damaged_file_error(path, "it has no valid drill ID")
-        return drill
+        return dict(earlier.upgrade(drill))
 
     def _current_drill(self) -> Json:
         drill = self._read_journal()
@@ -346,7 +348,8 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
 
     Only real drills update the last-passed timestamp. A drill part that has only been rehearsed reports 0.
     """
-    by_time = [(parse_timestamp(record["finished_at"]), record) for _name, record in records]
+    upgraded = [earlier.upgrade(record) for _name, record in records]
+    by_time = [(parse_timestamp(record["finished_at"]), record) for record in upgraded]
     drills = [(finished_at, record) for finished_at, record in by_time if record["mode"] == "drill"]
     newest = max((finished_at for finished_at, _record in by_time), default=0.0)
     parts = {
@@ -360,6 +363,7 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
         for part in record["parts"]:
             if part["verdict"] == PASSED and part["name"] in last_passed:
                 last_passed[part["name"]] = max(last_passed[part["name"]], finished_at)
+    last_passed.update({old: last_passed[new] for old, new in DRILL_PARTS.items() if new in last_passed})
     findings = [finding for finding in (drills[-1][1]["findings"] if drills else []) if finding["status"] == "open"]
     return textfile.render_gauges(
         "custodes_drill_",

@@ -16,6 +16,7 @@ from ..report import charts
 from ..report.charts import Bar, duration
 from ..report.page import Page, svg_markup
 from ..text import escape_markdown, markdown_row
+from . import earlier
 from .errors import DrillError
 from .times import parse_timestamp
 
@@ -60,6 +61,7 @@ def render_html(records: Records, problems: Sequence[str], today: str) -> str:
         problems: signs of tampering, from `chain.find_problems`.
         today: date such as 2026-11-27. Findings that were due before this date are overdue.
     """
+    records = [(name, earlier.upgrade(record)) for name, record in records]
     drills = [record for _name, record in records if record["mode"] == "drill"]
     drill = drills[-1] if drills else None
     return PAGE.render(
@@ -105,6 +107,7 @@ def _get_fault_span(part: Record, started: float) -> Optional[tuple[float, float
 
 def render_markdown(records: Records, problems: Sequence[str], today: str) -> str:
     """Return the report as Markdown, without the charts. Takes the same arguments as `render_html`."""
+    records = [(name, earlier.upgrade(record)) for name, record in records]
     drills = [record for _name, record in records if record["mode"] == "drill"]
     lines = ["# Disaster recovery drills", ""]
     lines += [f"**The records were tampered with.** {escape_markdown(problem)}" for problem in problems]

@@ -78,7 +78,8 @@ class RollbackTimer:
     def stop(self, name: str, state: Mapping[str, Any]) -> None:
         """Stop the timer, also if it is already retrying the rollback."""
         if self._systemd:
-            self._run(["systemctl", "stop", f"{_get_unit_name(name)}.timer", f"{_get_unit_name(name)}.service"])
+            unit = state.get("timer_unit") or _get_unit_name(name)
+            self._run(["systemctl", "stop", f"{unit}.timer", f"{unit}.service"])
             return
         pid, started = state.get("timer_pid"), state.get("timer_started")
         if pid and started and read_start_time(pid) == started:

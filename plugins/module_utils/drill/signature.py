@@ -21,6 +21,7 @@ from ..host.files import explain, read_json, write_json
 from ..text import shorten_output
 from . import chain
 from .errors import DrillError
+from .versions import check_version
 
 NAMESPACE = "custodes-drill"
 """Namespace of the SSH signatures. It prevents the reuse of signatures that were made for another purpose."""
@@ -168,6 +169,7 @@ def sign(file: Path, signer: Any, check_mode: bool = False, sha256: str | None =
         record = read_json(file)
     except FileNotFoundError as error:
         raise DrillError(f"Cannot sign {file}: the record does not exist.") from error
+    check_version(record, file)
     if record.get("sha256") != chain.digest(record) or sha256 not in (None, record["sha256"]):
         raise DrillError(f"Cannot sign {file}: it was modified after it was written. Nothing was signed.")
     if record.get("signature") is not None:

@@ -6,7 +6,7 @@
     systemd_unit: "{{ __dr_drill_options.systemd_unit | default(omit) }}"
     kubernetes: "{{ __dr_drill_options.kubernetes | default(omit) }}"
     commands: "{{ __dr_drill_options.commands | default(omit) }}"
-    directory: "{{ __dr_drill_options.directory | default(omit) }}"
+    directory: "{{ __dr_drill_options.directory | default(__dr_drill_options.folder) | default(omit) }}"
     stop_condition: "{{ __dr_drill_stop_condition if __dr_drill_watched_urls | length > 0 else omit }}"
     rollback_after: "{{ dr_drill_rollback_after }}"
     wait: "{{ dr_drill_fault_wait }}"

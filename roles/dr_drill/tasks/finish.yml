@@ -69,7 +69,7 @@
     success: "{{ ansible_check_mode or __dr_drill_record.record.verdict == 'passed' }}"
   when:
     - dr_drill_mode in dr_drill_heartbeats
-    - ansible_check_mode or __dr_drill_record.record.verdict != 'passed' or dr_drill_parts is subset(__dr_drill_scope)
+    - ansible_check_mode or __dr_drill_record.record.verdict != 'passed' or __dr_drill_parts is subset(__dr_drill_scope)
 
 - name: Fail if the drill did not pass
   ansible.builtin.fail:

@@ -1,8 +1,9 @@
 ---
 __dr_drill_all_parts: [vault, logs, certificates, alerting, host_detection, monitoring]
+__dr_drill_parts: "{{ dr_drill_parts | custodes.security_dr.drill_part_names }}"
 __dr_drill_tagged_parts: >-
-  {{ dr_drill_parts if 'all' in ansible_run_tags else dr_drill_parts | select('in', ansible_run_tags) | list }}
-__dr_drill_scope: "{{ __dr_drill_tagged_parts | reject('in', ansible_skip_tags) | list }}"
+  {{ __dr_drill_parts if 'all' in ansible_run_tags else __dr_drill_parts | select('in', ansible_run_tags | custodes.security_dr.drill_part_names) | list }}
+__dr_drill_scope: "{{ __dr_drill_tagged_parts | reject('in', ansible_skip_tags | custodes.security_dr.drill_part_names) | list }}"
 __dr_drill_rehearsal: "{{ dr_drill_mode == 'rehearsal' }}"
 # The Vault drill changes only the isolated DR cluster, so it needs neither a maintenance window nor a confirmation.
 __dr_drill_affects_production: "{{ __dr_drill_scope | difference(['vault']) | length > 0 and dr_drill_mode == 'drill' }}"
@@ -13,9 +14,9 @@ __dr_drill_directory: "{{ dr_drill_records | custodes.security_dr.controller_pat
 __dr_drill_abort_reason: "{{ __dr_drill_part_finish.abort_reason | default('') }}"
 # This state file exists while the DR cluster may contain production secrets.
 __dr_drill_state_file: "{{ __dr_drill_directory }}/dr-cluster.restored"
-__dr_drill_saved_state: >-
-  {{ lookup('ansible.builtin.file', __dr_drill_state_file) | from_json if __dr_drill_state_file is exists else __dr_drill_initial_state }}
+__dr_drill_saved_state: "{{ __dr_drill_state_file | custodes.security_dr.drill_cluster_state(__dr_drill_initial_state) }}"
 __dr_drill_initial_state:
+  schema_version: 1
   hosts: "{{ dr_drill_vault_hosts | join(' ') }}"
   cluster_id: ""
   recovery: "recovery-{{ __dr_drill_start_result.drill.id }}"

@@ -1,0 +1,75 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the state file that a drill keeps while the DR cluster holds restored data."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.versions import check_version
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import (
+    damaged_file_error,
+    parse_json,
+    read_regular,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES
+
+DOCUMENTATION = r"""
+name: drill_cluster_state
+short_description: Read the state of the DR cluster that a drill has saved
+version_added: 1.1.0
+description:
+  - The P(custodes.security_dr.dr_drill#role) role uses this filter.
+author: the custodes.security_dr authors (@custodes)
+positional: initial
+options:
+  _input:
+    description: Path to the state file on the controller.
+    type: str
+    required: true
+  initial:
+    description: State to return if the file does not exist.
+    type: dict
+    required: true
+"""
+
+EXAMPLES = r"""
+- name: Show the hosts on which a killed drill left restored data
+  ansible.builtin.debug:
+    msg: "{{ ('dr-drills/dr-cluster.restored' | custodes.security_dr.drill_cluster_state({'hosts': ''})).hosts }}"
+"""
+
+RETURN = r"""
+_value:
+  description: The C(hosts) of the DR cluster, the C(cluster_id) of the restored copy, and the C(recovery) directory.
+  type: dict
+"""
+
+
+def drill_cluster_state(path: str, initial: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the saved state. Raises FileError if the file is damaged or has an unknown version."""
+    file = Path(path)
+    try:
+        content = read_regular(file, MAX_BYTES).strip()
+    except FileNotFoundError:
+        return dict(initial)
+    if content and not content.startswith(b"{"):
+        # The earlier layout is one line of host names. The newest keys are those of that drill's temporary cluster.
+        recovery = max((keys.parent.name for keys in file.parent.glob("recovery-*/init.json")), default="")
+        return {"hosts": content.decode(), "cluster_id": "", "recovery": recovery}
+    state = parse_json(content, file)
+    check_version(state, file)
+    if not {"hosts", "cluster_id", "recovery"} <= state.keys():
+        raise damaged_file_error(file, "it is not the state of a DR cluster")
+    return state
+
+
+class FilterModule:
+    """Register the filter."""
+
+    def filters(self) -> dict[str, Callable[..., Any]]:
+        """Return the filter by its name."""
+        return {"drill_cluster_state": drill_cluster_state}
