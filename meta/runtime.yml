@@ -50,6 +50,11 @@ plugin_routing:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_quorum_preflight:
       action_plugin: custodes.security_dr.vault_cluster_info
+    vault_raft_data_aside:
+      redirect: custodes.security_dr.vault_raft_data_backup
+      deprecation:
+        removal_date: "9999-12-31"
+        warning_text: Use custodes.security_dr.vault_raft_data_backup instead.
     vault_raft_promote:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_raft_restore:

@@ -47,6 +47,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "logs": {"type": "list", "elements": "dict", "default": []},
     "versions": {"type": "dict", "default": {}},
     "metrics_file": {"type": "path"},
+    "require_canaries": {"type": "bool", "default": False},
 }
 
 
@@ -93,7 +94,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             options["problem"] = Redactor(None).text(options["problem"] or "")
             names = ("objective", "rpo_objective", "problem", "failed_task", "versions")
             details: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}
-            result = recovery.end(report.RunResult(status, **details), now, options["logs"])
+            result = recovery.end(
+                report.RunResult(status, **details), now, options["logs"], options["require_canaries"]
+            )
             return _write_metrics(options["metrics_file"], result, now) if writes else result
         except (RecoveryError, FileError) as error:
             return {"failed": True, "msg": Redactor(options).text(str(error)), "error_type": type(error).__name__}

@@ -58,6 +58,8 @@ REPORTS = {
 """Keys in the output of ``custodes COMMAND --json``."""
 EVIDENCE = {"what": "differences"}
 DRILL_PARTS = {"watchers": "monitoring"}
+STEP_DETAILS = {"index": "raft_index", "kept": "backup", "not_used": "skipped_snapshots"}
+"""Keys in the details of the steps of a recovery record."""
 
 RESULTS = {
     "agent_service": {"blind": "blind_spots"},
@@ -72,7 +74,8 @@ RESULTS = {
     },
     "vault_escrow_snapshot": {"not_checked": "isolation_warning"},
     "vault_quorum_preflight": {"aside": "to_reset", "rejoin": "to_rejoin", "remarks": "follow_ups"},
-    "vault_snapshot_backup": {"skipped_because": "skip_reason"},
+    "vault_raft_data_backup": {"aside": "backup_path"},
+    "vault_snapshot_backup": {"destinations.proof": "verification_method", "skipped_because": "skip_reason"},
     "vault_snapshot_fetch": {"unreachable": "unreachable_stores"},
     "vault_snapshot_store_info": {"stores.lacks": "warnings"},
 }

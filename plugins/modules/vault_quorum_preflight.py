@@ -59,11 +59,13 @@ options:
     description:
       - Plan from an earlier run, if that run was interrupted after it had started to change nodes.
     type: dict
+    aliases: [begun]
   survivors_served:
     description:
       - Whether the survivors served requests during the interrupted run.
     type: bool
     default: false
+    aliases: [serves]
   verify_with_key_shares:
     description:
       - Whether post-recovery verification needs a root token that is generated from key shares. If V(true) and the
@@ -167,6 +169,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.nodes import Node
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.preflight import NOTHING, plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import refusal_reason
@@ -193,12 +196,13 @@ def main() -> None:
         {
             "nodes": {"type": "list", "elements": "dict", "required": True, "options": node},
             "lost": {"type": "list", "elements": "str", "default": []},
-            "earlier_plan": {"type": "dict"},
-            "survivors_served": {"type": "bool", "default": False},
+            "earlier_plan": {"type": "dict", **deprecated_aliases("begun")},
+            "survivors_served": {"type": "bool", "default": False, **deprecated_aliases("serves")},
             "verify_with_key_shares": {"type": "bool", "default": False},
             "generate_root_enabled": {"type": "bool", "default": False},
         },
         login=False,
+        earlier_keys=RESULTS["vault_quorum_preflight"],
     )
 
     def action() -> dict[str, object]:

@@ -39,6 +39,7 @@ options:
       - Timestamp used in the directory name. Can contain letters, digits and underscores.
     type: str
     required: true
+    aliases: [stamp]
   move:
     description:
       - Whether to move the data instead of copying it, so that the node starts empty and rejoins its cluster.
@@ -72,10 +73,13 @@ from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import (
+    BACKUP_PREFIX,
+    EARLIER_PREFIX,
     back_up_data,
     wait_until_closed,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.errors import QuorumError
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS, deprecated_aliases
 
 
 def main() -> None:
@@ -83,11 +87,12 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "path": {"type": "path", "required": True},
-            "timestamp": {"type": "str", "required": True},
+            "timestamp": {"type": "str", "required": True, **deprecated_aliases("stamp")},
             "move": {"type": "bool", "default": False},
             "wait_timeout": {"type": "float", "default": 60.0},
         },
         vault=False,
+        earlier_keys=RESULTS["vault_raft_data_backup"],
     )
 
     def action() -> dict[str, object]:
@@ -100,7 +105,9 @@ def main() -> None:
             )
         if not module.check_mode:
             wait_until_closed(path, options["wait_timeout"])
-        changed, backup_path = back_up_data(path, options["timestamp"], options["move"], writes=not module.check_mode)
+        # A playbook that uses the earlier option expects the earlier name of the directory.
+        prefix = EARLIER_PREFIX if options.get("stamp") else BACKUP_PREFIX
+        changed, backup_path = back_up_data(path, options["timestamp"], options["move"], not module.check_mode, prefix)
         return {"changed": changed, "backup_path": str(backup_path)}
 
     module.run(action)

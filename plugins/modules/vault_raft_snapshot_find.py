@@ -80,7 +80,7 @@ manifest:
   type: dict
   sample: {cluster_name: prod, vault_version: 1.21.0, seal_type: awskms}
 rejected:
-  description: Newer snapshots that are invalid, each with C(name), C(store) and C(problem).
+  description: Newer snapshots that are invalid, each with C(path), C(name), C(store) and C(problem).
   returned: success
   type: list
   elements: dict
@@ -174,7 +174,9 @@ def main() -> None:
             exposed = is_exposed(str(found.path))
         except FileError:
             exposed = True
-        return {**found.to_dict(), "exposed": exposed}
+        rejected = [{**one, "path": str(Path(one["store"], one["name"]))} for one in found.rejected]
+        # Playbooks for the first releases read `problem`, which was always null.
+        return {**found.to_dict(), "rejected": rejected, "exposed": exposed, "problem": None}
 
     module.run(action)
 

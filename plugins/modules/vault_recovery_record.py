@@ -129,6 +129,13 @@ options:
       - Name of the task that failed.
     type: str
     default: ""
+  require_canaries:
+    description:
+      - Whether O(state=finished) fails unless this run holds the lock and has recorded the step
+        C(Read the canaries on every node). This detects a run that skipped steps, for example with C(--tags).
+    type: bool
+    default: false
+    version_added: 1.1.0
   metrics_file:
     description:
       - File for the node_exporter textfile collector, with the end time and the result of the recovery. Used if

@@ -162,6 +162,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
     CONNECTION_SPEC,
     SecurityDrModule,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
 
@@ -181,7 +182,7 @@ OPTIONS = {
 
 def main() -> None:
     """Entry point."""
-    module = SecurityDrModule({**STORES_SPEC, **OPTIONS})
+    module = SecurityDrModule({**STORES_SPEC, **OPTIONS}, earlier_keys=RESULTS["vault_snapshot_backup"])
     config = {name: module.params[name] for name in OPTIONS}
     config["vault"] = {name: module.params[name] for name in (*CONNECTION_SPEC, *AUTH_SPEC)}
     config["destinations"] = module.params["stores"]

@@ -181,6 +181,7 @@ key_counts:
 from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.selection import LATEST
@@ -218,7 +219,8 @@ def main() -> None:
             module.warn(f"Skipped a store, which may have a newer snapshot. {store['problem']}")
         for warning in fetched.warnings:
             module.warn(warning)
-        return fetched.to_dict()
+        # Ansible ends the play if the earlier key `unreachable` is not empty.
+        return with_earlier_keys(fetched.to_dict(), {} if fetched.unreachable else RESULTS["vault_snapshot_fetch"])
 
     module.run(action)
 

@@ -85,6 +85,7 @@ stores:
 from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.ignored import describe_ignored
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
@@ -93,7 +94,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stor
 
 def main() -> None:
     """Entry point."""
-    module = SecurityDrModule({**STORES_SPEC, "limit": {"type": "int", "default": 20}}, vault=False)
+    module = SecurityDrModule(
+        {**STORES_SPEC, "limit": {"type": "int", "default": 20}},
+        vault=False,
+        earlier_keys=RESULTS["vault_snapshot_store_info"],
+    )
 
     def action() -> dict[str, object]:
         stores = [open_store(options) for options in module.params["stores"]]

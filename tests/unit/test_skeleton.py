@@ -152,7 +152,9 @@ def test_module_utils_have_no_circular_or_upward_imports() -> None:
 
 def test_modules_are_routed_to_an_existing_action_plugin() -> None:
     routes = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))["plugin_routing"]["modules"]
-    assert {route["action_plugin"] for route in routes.values()} == {"custodes.security_dr.vault_cluster_info"}
+    assert {route["action_plugin"] for route in routes.values() if "action_plugin" in route} == {
+        "custodes.security_dr.vault_cluster_info"
+    }
 
 
 def test_action_group_lists_the_modules_with_connection_options() -> None:

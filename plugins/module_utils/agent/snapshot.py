@@ -13,6 +13,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
 from ..errors import ConfigError, CustodesError
+from ..renamed import RESULTS, with_earlier_keys
 from ..text import escape_line
 from .config import read_config, switch_to_directory_owner
 
@@ -106,7 +107,7 @@ class Snapshot:
         # A standby skips the run. Its ping would hide a leader that takes no snapshot.
         if report.result != "skipped" and (warning := heartbeat.ping(heartbeat_options, success=report.ok)):
             report.warnings.append(warning)
-        result = report.to_dict()
+        result = with_earlier_keys(report.to_dict(), RESULTS["vault_snapshot_backup"])
         out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else format_report(result))
         return OK if report.ok else FAILED
 

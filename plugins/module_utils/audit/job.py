@@ -18,8 +18,10 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..errors import CustodesError
-from ..host.files import FileError, append_line, new_file, read_json, read_own_json, write_json
+from ..host.files import FileError, append_line, new_file, read_own_json, write_json
+from ..host.formats import NewerFormatError, check_format
 from ..host.untrusted import DataError, check_types
+from ..recovery.formats import read_record
 from ..snapshot.manifest import known_dependencies, taken_by
 from ..text import escape_line
 from ..vault.client import VaultClient
@@ -35,6 +37,7 @@ from .withdrawals import OPEN, PLANNED, Withdrawals
 
 RECORD, CHANGES, PROGRESS, REPAIRS = "lost-window.json", "changes.jsonl", "progress.txt", "repairs.jsonl"
 WITHDRAWN, FAILED = "withdrawn again", "failed"
+FORMAT = 1
 MAX_DAYS = 400
 JOB_SPEC: dict[str, dict[str, Any]] = {
     "directory": {"type": "path", "required": True},
@@ -50,10 +53,15 @@ def _read_recovery(path: Optional[str]) -> dict[str, Any]:
         return {}
     is_directory = os.path.isdir(path)
     for file in sorted(Path(path).glob("recovery-*.json"), reverse=True) if is_directory else [Path(path)]:
-        with suppress(FileNotFoundError, FileError, DataError):
-            check_types(record := read_json(file), _RECOVERY)
-            if record.get("restore") == "done" or record.get("status") == "recovered":
-                return {**record, "file": str(file)}
+        try:
+            check_types(record := read_record(file), _RECOVERY)
+        except NewerFormatError:
+            # An older record would give the window of another recovery.
+            raise
+        except (FileNotFoundError, FileError, DataError):
+            continue
+        if record["restore"] == "done" or record.get("status") == "recovered":
+            return {**record, "file": str(file)}
     raise AuditError(
         f"Cannot review the lost window: {path} has no record of a recovery that restored a snapshot. Nothing was "
         "changed. Run this in the directory in which you ran the recovery, or set vault_lost_window_recovery to a file "
@@ -123,7 +131,7 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
             "in /var/tmp. The variable SQLITE_TMPDIR replaces /var/tmp."
         ) from error
     record = {
-        "format": 1,
+        "format": FORMAT,
         "review_id": os.urandom(8).hex(),
         "reviewed_at": format_exact_time(time.time()),
         "operator": {**taken_by(), "display_name": cluster.own_token.get("display_name")},
@@ -232,6 +240,7 @@ def _load_plan(
     record: dict[str, Any] = {}
     with suppress(FileNotFoundError):
         record = read_own_json(path)
+    check_format(record, path, FORMAT)
     if record.get("review_id") != options["review_id"]:
         raise AuditError(f"{path} is missing, or another review has replaced it. Nothing was changed. Review again.")
     if record["cluster"] != cluster.identity:

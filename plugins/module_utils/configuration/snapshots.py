@@ -27,6 +27,7 @@ from ..errors import CustodesError
 from ..host.files import FileError, new_file, read_json
 from ..host.paths import make_directory, make_temporary_directory
 from ..snapshot.catalog import list_copies, sort_newest_first
+from ..snapshot.manifest import FORMAT
 from ..snapshot.stores import open_store
 from ..snapshot.stores.base import Store, limit_size
 from ..snapshot.verification import verify_new_copy
@@ -94,7 +95,13 @@ def save(stores: Sequence[Mapping[str, Any]], directory: Path, *, check_mode: bo
         file.seek(0)
         for chunk in iter(lambda: file.read(_CHUNK), b""):
             digest.update(chunk)
-        manifest = {"format": 1, "name": name, "taken_at": now.isoformat(), "size": size, "sha256": digest.hexdigest()}
+        manifest = {
+            "format": FORMAT,
+            "name": name,
+            "taken_at": now.isoformat(),
+            "size": size,
+            "sha256": digest.hexdigest(),
+        }
         for options, store in zip(stores, opened):
             # After a change of the keys, the same content is stored again.
             manifest["recipients"] = hashlib.sha256(str(sorted(options["age_recipients"])).encode()).hexdigest()

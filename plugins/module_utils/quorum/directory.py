@@ -30,6 +30,9 @@ from .errors import QuorumError
 
 DATABASE, PEERS = "vault.db", Path("raft", "peers.json")
 BACKUP_PREFIX, PARTIAL_SUFFIX = "custodes-backup-", ".partial"
+EARLIER_PREFIX = "aside-"
+"""Prefix of the backup directories of the first releases."""
+BACKUP_PREFIXES = (BACKUP_PREFIX, EARLIER_PREFIX)
 CONNECT_TIMEOUT = 3.0
 """Timeout for a connection to a node, in seconds."""
 
@@ -146,7 +149,9 @@ def inspect_data(path: Path) -> dict[str, Any]:
         with open_directory(path) as directory:
             names = directory.names()
             size = _measure(directory, _filter_vault_entries(names)) if DATABASE in names else 0
-        backups = sorted(name for name in names if name.startswith(BACKUP_PREFIX) and not name.endswith(PARTIAL_SUFFIX))
+        backups = sorted(
+            name for name in names if name.startswith(BACKUP_PREFIXES) and not name.endswith(PARTIAL_SUFFIX)
+        )
         free = shutil.disk_usage(path).free
         if DATABASE not in names:
             empty_state = {"present": False, "in_use": False, "index": 0, "peers": [], "data_bytes": 0}
@@ -182,7 +187,7 @@ def reachable_addresses(peers: Sequence[Mapping[str, Any]], urls: Sequence[str])
 
 def _filter_vault_entries(names: Sequence[str]) -> list[str]:
     """Return the names of Vault's own entries, excluding backup directories and ``lost+found``."""
-    return [name for name in names if not name.startswith(BACKUP_PREFIX) and name != "lost+found"]
+    return [name for name in names if not name.startswith(BACKUP_PREFIXES) and name != "lost+found"]
 
 
 def _measure(directory: Directory, names: Sequence[str], depth: int = 0) -> int:
@@ -223,8 +228,10 @@ def wait_until_closed(
         sleep(0.2)
 
 
-def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) -> tuple[bool, Path]:
-    """Copy or move Vault's data in `path` to the subdirectory ``custodes-backup-<timestamp>``.
+def back_up_data(
+    path: Path, timestamp: str, move: bool, writes: bool = True, prefix: str = BACKUP_PREFIX
+) -> tuple[bool, Path]:
+    """Copy or move Vault's data in `path` to the subdirectory ``<prefix><timestamp>``.
 
     A move stays on the same file system. If an earlier run was killed, a move continues with the remaining files,
     and a copy starts from the beginning.
@@ -236,10 +243,12 @@ def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) ->
         QuorumError: `path` contains files, but no Vault data.
         FileError: The copy or move failed. An incomplete copy was removed.
     """
-    backup_name = f"{BACKUP_PREFIX}{timestamp}"
+    backup_name = f"{prefix}{timestamp}"
     try:
         with open_directory(path) as data_directory:
             existing_names = data_directory.names()
+            if f"{EARLIER_PREFIX}{timestamp}" in existing_names:
+                backup_name = f"{EARLIER_PREFIX}{timestamp}"
             entries = _filter_vault_entries(existing_names)
             if not entries or (backup_name in existing_names and not move):
                 return False, path / backup_name

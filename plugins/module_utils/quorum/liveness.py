@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
-from .directory import BACKUP_PREFIX
+from .directory import BACKUP_PREFIXES
 from .nodes import Node, find_node_id
 
 
@@ -32,8 +32,11 @@ def check_single_cluster(nodes: Sequence[Node]) -> Optional[str]:
 
 def may_have_peers_json(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]) -> bool:
     """Return True if the earlier run may have written peers.json. A run writes it only after it copies the data."""
-    copy = f"{BACKUP_PREFIX}{earlier_plan['timestamp']}"
-    return any(copy in node.data.get("backups", [copy]) for node in nodes if node.name in earlier_plan["survivors"])
+    if "timestamp" not in earlier_plan:
+        return True
+    copies = {f"{prefix}{earlier_plan['timestamp']}" for prefix in BACKUP_PREFIXES}
+    survivors = [node for node in nodes if node.name in earlier_plan["survivors"]]
+    return any(copies.intersection(node.data.get("backups", copies)) for node in survivors)
 
 
 def describe_stopped_survivors(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]) -> str:

@@ -21,6 +21,7 @@ from typing import Any
 from ..host.files import FileError
 from ..schema import sanitize
 from ..snapshot.catalog import isolate_store
+from ..snapshot.manifest import FORMAT
 from ..snapshot.stores import open_store
 from ..snapshot.stores.base import LOCK, MANIFEST_SUFFIX, Store
 from ..text import escape_line
@@ -114,7 +115,7 @@ def lock_store(
         # The retention policy of a bucket can keep the lock. This run ignores it anyway.
         with suppress(FileError):
             unlock_store(store, {"id": force_unlock})
-    store.write_manifest(_get_lock_name(holder), {**holder, "nodes": list(nodes)})
+    store.write_manifest(_get_lock_name(holder), {**holder, "format": FORMAT, "nodes": list(nodes)})
     try:
         return _refuse_if_locked(store, holder, nodes, force_unlock, now)
     except RecoveryError:

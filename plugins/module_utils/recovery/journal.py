@@ -10,8 +10,9 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError, explain, read_own_json, write_json
+from ..host.files import FileError, explain, write_json
 from ..host.paths import remove_file, rename
+from .formats import JOURNAL_FORMAT, read_journal
 
 JOURNAL_FILE = "journal.json"
 INIT_FILE = "init.json"
@@ -41,9 +42,9 @@ class Journal:
 
     @classmethod
     def load(cls, directory: Path) -> Journal | None:
-        """Return the journal of a previous run, or None if there is none. Raises FileError if it is damaged."""
+        """Return the journal of a previous run, or None if there is none. Raises FileError if it is unusable."""
         try:
-            return cls(directory, read_own_json(directory / JOURNAL_FILE))
+            return cls(directory, read_journal(directory / JOURNAL_FILE))
         except FileNotFoundError:
             return None
 
@@ -51,10 +52,8 @@ class Journal:
     def new(cls, directory: Path, nodes: Sequence[str], now: datetime) -> Journal:
         """Return an empty journal without writing it."""
         started = now.isoformat(timespec="milliseconds")
-        return cls(
-            directory,
-            {"format": 1, "started_at": started, "last_at": started, "nodes": list(nodes), "runs": 0, "steps": []},
-        )
+        times = {"started_at": started, "last_at": started}
+        return cls(directory, {"format": JOURNAL_FORMAT, **times, "nodes": list(nodes), "runs": 0, "steps": []})
 
     def is_abandoned(self, now: datetime) -> bool:
         """Return whether the journal is so old that it belongs to another incident."""

@@ -16,6 +16,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from ..host.files import FileError, read_own_json, write_json
+from ..host.formats import check_format
 from ..host.untrusted import DataError, check_types
 from ..vault.client import VaultClient
 from ..vault.errors import VaultApiError, VaultError
@@ -23,6 +24,7 @@ from ..vault.health import read_health
 from .errors import RecoveryError
 from .journal import MARKER_FILE
 
+FORMAT = 1
 TTL = 30 * 86400
 """Lifetime of a marker in seconds. It must still exist when an operator resumes the recovery."""
 
@@ -49,7 +51,7 @@ def create_marker(nodes: Sequence[VaultClient], directory: Path, now: float) -> 
         except (VaultError, DataError) as error:
             marker = {"problem": f"no marker was created before the restore: {error}"}
     # A failure also replaces the file, because the marker of an earlier restore proves nothing about this restore.
-    write_json(directory / MARKER_FILE, marker)
+    write_json(directory / MARKER_FILE, {"format": FORMAT, **marker})
     return str(marker.get("problem", ""))
 
 
@@ -61,6 +63,7 @@ def check_marker(nodes: Sequence[VaultClient], directory: Path, now: float) -> s
     """
     try:
         marker = read_own_json(directory / MARKER_FILE)
+        check_format(marker, directory / MARKER_FILE, FORMAT)
         check_types(marker, {"token": str, "reliable_until": float})
     except FileNotFoundError:
         return f"{directory / MARKER_FILE} does not exist"

@@ -21,8 +21,10 @@ from typing import Any
 
 from ..host.directories import Directory, open_directory
 from ..host.files import FileError, explain, read_json
+from ..host.formats import check_format
 from ..host.paths import split
 
+FORMAT = 1
 RACE_GRACE_PERIOD = 15.0
 """Seconds allowed for a recovery that lost the race on one node to release its locks on the other nodes."""
 
@@ -91,7 +93,7 @@ def _create(directory: Directory, name: str, holder: Mapping[str, Any]) -> bool:
     partial = f".{name}.{holder['id']}"
     directory.remove(partial)  # A killed run may have left this directory behind.
     with directory.create(partial) as lock, lock.write(str(holder["id"])) as file:
-        file.write(json.dumps(dict(holder)).encode())
+        file.write(json.dumps({**holder, "format": FORMAT}).encode())
     try:
         directory.rename(partial, directory, name)
     except OSError as error:
@@ -119,9 +121,12 @@ def _read(directory: Directory, path: str) -> dict[str, Any] | None:
         return None
     if not lock_ids:
         return None
-    # The host counts as locked even if the lock file is damaged.
+    # The host counts as locked even if the lock file is damaged, or a later release wrote it.
     with suppress(FileError, FileNotFoundError):
-        return {**read_json(f"{path}/{lock_ids[0]}", _MAX_LOCK_BYTES), "id": lock_ids[0]}
+        holder = read_json(f"{path}/{lock_ids[0]}", _MAX_LOCK_BYTES)
+        check_format(holder, path, FORMAT)
+        holder.pop("format", None)
+        return {**holder, "id": lock_ids[0]}
     return {"id": lock_ids[0]}
 
 

@@ -25,6 +25,7 @@ from ..vault.health import NodeHealth
 from ..vault.operator import is_token_valid, unseal
 from ..vault.products import name_product
 from .errors import RecoveryError
+from .formats import read_record
 from .journal import ABANDONED_AFTER, INIT_FILE, Journal
 from .plan_summary import describe_plan, describe_recovered
 from .preflight import INITIALIZE, NOTHING, PlanInputs, plan
@@ -140,11 +141,11 @@ def plan_recovery(
 def _find_recent_record(directory: Path, snapshot: Mapping[str, Any], now: datetime) -> dict[str, Any]:
     """Return the record of the last restore if it was recent, succeeded and used this snapshot, or an empty dict."""
     sha256 = snapshot.get("sha256") or (snapshot.get("manifest") or {}).get("sha256")
-    # A damaged record must not prevent a recovery.
+    # A damaged record, or one of a later release, must not prevent a recovery.
     with suppress(FileError, OSError, LookupError, TypeError, ValueError):
         # The pattern must not match the manifest of a snapshot that is in the same directory.
         for file in sorted(directory.glob("recovery-*Z.json"), reverse=True):
-            record = read_json(file)
+            record = read_record(file)
             if record["restore"]:
                 recent = now - datetime.fromisoformat(record["finished_at"]) < ABANDONED_AFTER
                 same_snapshot = record["snapshot"]["sha256"] == sha256 and record["cluster_id"]

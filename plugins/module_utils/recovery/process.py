@@ -23,7 +23,7 @@ from .page import html
 from .report import RECOVERED, RunResult, build_record, markdown, summary_lines
 
 CANARY_STEP = "Read the canaries on every node"
-"""The step that every successful run needs. roles/vault_recovery/tasks/verify.yml records it."""
+"""The step that `require_canaries` looks for. roles/vault_recovery/tasks/verify.yml records it."""
 
 
 class Recovery:
@@ -124,17 +124,24 @@ class Recovery:
             journal.add(name, detail, now)
         return {"changed": self.writes, "journal": journal.data}
 
-    def end(self, run_result: RunResult, now: datetime, logs: Sequence[Mapping[str, Any]] = ()) -> dict[str, Any]:
+    def end(
+        self,
+        run_result: RunResult,
+        now: datetime,
+        logs: Sequence[Mapping[str, Any]] = (),
+        require_canaries: bool = False,
+    ) -> dict[str, Any]:
         """Write the record and its page, and release the lock. The journal is kept if the recovery failed.
 
         If the page cannot be written, the result has a warning, and the recovery does not fail. For `logs`, see
         `explain_failure`.
 
         Raises:
+            RecoveryError: `require_canaries` is set, and this run has not read the canaries.
             FileError: the record cannot be written.
         """
         journal = self._journal(now)
-        if run_result.status == RECOVERED and self.writes:
+        if require_canaries and run_result.status == RECOVERED and self.writes:
             self._require_canary_step(journal)
         if run_result.problem:
             run_result = replace(

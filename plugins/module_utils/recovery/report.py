@@ -12,9 +12,11 @@ from datetime import datetime
 from typing import Any
 
 from ..host.user import user_name
+from ..renamed import STEP_DETAILS, with_earlier_keys
 from ..snapshot.manifest import known_product
 from ..text import escape_line, escape_markdown, markdown_row
 from ..vault.products import VAULT, name_product
+from .formats import RECORD_FORMAT
 from .journal import Journal
 
 RECOVERED, FAILED = "recovered", "failed"
@@ -67,7 +69,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
     product = data.get("product") or known_product(snapshot.get("manifest") or {}) or VAULT
     server = ", ".join(data.get("server_versions") or [])
     return {
-        "format": 1,
+        "format": RECORD_FORMAT,
         "status": run_result.status,
         "product": product,
         "problem": run_result.problem and name_product(run_result.problem, product),
@@ -96,7 +98,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
         "postcheck": data.get("postcheck") or {"problems": [], "unchecked": [], "leases": []},
         "secrets": data.get("secrets") or [],
         "dynamic_canaries": data.get("dynamic_canaries") or [],
-        "steps": data["steps"],
+        "steps": [{**step, "detail": with_earlier_keys(step["detail"], STEP_DETAILS)} for step in data["steps"]],
     }
 
 
@@ -108,7 +110,10 @@ def list_other_safety_snapshots(record: Mapping[str, Any]) -> list[str]:
 
 def _describe_rejection(rejection: Mapping[str, Any]) -> dict[str, str]:
     """Return the address and the problem of a snapshot that was not used."""
-    return {"path": f"{rejection['store']}/{rejection['name']}", "problem": rejection["problem"]}
+    return {
+        "path": rejection.get("path") or f"{rejection['store']}/{rejection['name']}",
+        "problem": rejection["problem"],
+    }
 
 
 def duration(seconds: float | None) -> str:
@@ -127,9 +132,9 @@ def duration(seconds: float | None) -> str:
 
 def step_detail(step: Mapping[str, Any]) -> str:
     """Return the details of a step as text. Empty values are omitted."""
-    return ", ".join(
-        f"{name.replace('_', ' ')}: {_format_value(value)}" for name, value in step["detail"].items() if value
-    )
+    detail = step["detail"]
+    names = [name for name, value in detail.items() if value and STEP_DETAILS.get(name) not in detail]
+    return ", ".join(f"{name.replace('_', ' ')}: {_format_value(detail[name])}" for name in names)
 
 
 def _format_value(value: object) -> str:

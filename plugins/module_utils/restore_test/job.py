@@ -16,6 +16,7 @@ from typing import Any, Optional
 from ..errors import ConfigError, CustodesError
 from ..host import textfile
 from ..host.files import FileError, read_own_json, write_json
+from ..host.formats import check_format
 from ..host.options import Kind, read
 from ..host.run_lock import BusyError
 from ..restored.errors import ContentError, RestoredNodeError
@@ -24,6 +25,7 @@ from ..restored.options import NODE_SPEC, NodeOptions
 from ..restored.workspace import workspace
 from ..schema import sanitize
 from ..secrets import compare, objects
+from ..snapshot import manifest as manifests
 from ..snapshot.catalog import isolate_store, iter_valid_copies, list_copies
 from ..snapshot.fetch import FetchResult
 from ..snapshot.manifest import known_dependencies
@@ -33,6 +35,7 @@ from ..snapshot.stores.base import Store, get_restore_test_name
 from ..vault.errors import VaultPermissionError
 from ..vault.secrets import check_secret
 
+STATE_FORMAT = 1
 MIN_COMPARED_SECRETS = 10
 """In a mount with fewer secrets, a loss of half of them can be ordinary work."""
 _TYPES: dict[str, Kind] = {"list": list, "dict": dict, "float": float}
@@ -82,10 +85,13 @@ class Settings:
 
 
 def read_last_report(settings: Settings) -> dict[str, Any]:
-    """Return the report of the last run, or {}."""
-    with suppress(FileNotFoundError, FileError):
-        return read_own_json(settings.state_file)
-    return {}
+    """Return the report of the last run, or {}. Raises FileError if a later release wrote it."""
+    try:
+        report = read_own_json(settings.state_file)
+    except (FileNotFoundError, FileError):
+        return {}
+    check_format(report, settings.state_file, STATE_FORMAT)
+    return report
 
 
 def clean(settings: Settings) -> None:
@@ -107,6 +113,7 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
     started = time.monotonic()
     previous = sanitize(read_last_report(settings), {"last_passed": int, "secrets": {str: int}})
     report: dict[str, Any] = {**previous, "snapshot": None, "result": PASSED, "problem": None, "warnings": []}
+    report["format"] = STATE_FORMAT
     report["started"] = datetime.now(timezone.utc).isoformat(timespec="seconds")
     snapshot = None
     try:
@@ -192,7 +199,7 @@ def _check_losses(previous: Mapping[str, int], counts: Mapping[str, int], max_pe
 
 def _publish(stores: Sequence[Store], snapshot: FetchResult, report: dict[str, Any]) -> None:
     result = {name: report[name] for name in ("result", "seconds", "problem")}
-    result.update(tested_at=report["started"], sha256=snapshot.to_dict()["sha256"])
+    result.update(format=manifests.FORMAT, tested_at=report["started"], sha256=snapshot.to_dict()["sha256"])
     for store in stores:
         try:
             with isolate_store(store):

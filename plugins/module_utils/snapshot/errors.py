@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from ..errors import CustodesError
 from ..host.files import FileError
+from ..host.formats import NewerFormatError
 
 
 class SnapshotError(CustodesError):
@@ -23,6 +24,10 @@ class SnapshotMismatchError(SnapshotError):
 
 class ManifestError(FileError):
     """One manifest cannot be used. The other snapshots in its store are not affected."""
+
+
+class NewerManifestError(ManifestError, NewerFormatError):
+    """A later release wrote the manifest."""
 
 
 class StoreError(FileError):

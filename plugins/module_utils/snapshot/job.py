@@ -20,6 +20,7 @@ from typing import Any
 from ..errors import CustodesError
 from ..host import textfile
 from ..host.files import FileError
+from ..host.formats import NewerFormatError
 from ..host.run_lock import BusyError, locked
 from ..vault import auth
 from ..vault.client import VaultClient
@@ -146,12 +147,15 @@ class _Run:
         self.report = report
         self.client = client
         self.state = State()
+        self.state_error: NewerFormatError | None = None
         self.healthy_manifest: dict[str, Any] | None = None
         self.uploads = [Upload(destination) for destination in settings.destinations]
 
     def load_state(self) -> None:
         try:
             self.state = load(self.settings.state_directory)
+        except NewerFormatError as error:
+            self.state_error = error
         except FileError as error:
             self.report.warnings.append(f"{error} The state was reset.")
         self.uploads = [
@@ -160,6 +164,9 @@ class _Run:
 
     def attempt(self, check: bool = False) -> None:
         """Run the backup and record its result in the report."""
+        if self.state_error:
+            self.report.fail(self.state_error)
+            return
         try:
             self._run_backup(check)
         except CustodesError as error:
@@ -354,7 +361,8 @@ class _Run:
             due = state.read_back_is_due(self.settings.read_back_every)
             state.runs_since_read_back = 0 if due else state.runs_since_read_back + 1
         try:
-            save(self.settings.state_directory, state)
+            if not self.state_error:
+                save(self.settings.state_directory, state)
         except FileError as error:
             report.warnings.append(str(error))
         if self.settings.metrics_file:

@@ -16,15 +16,17 @@ from pathlib import Path
 from typing import IO, Any
 
 from ..host.files import FileError, damaged_file_error, parse_json, read_json, write_json
+from ..host.formats import NewerFormatError, check_format
 from ..host.paths import remove_file
 from ..host.untrusted import DataError, parse_timestamp
 from ..host.user import user_name
 from ..schema import sanitize
 from ..vault.products import OPENBAO, VAULT, detect_product, reports_seal_type
 from .archive import SnapshotInfo, verify_file
-from .errors import ManifestError, SnapshotMismatchError
+from .errors import ManifestError, NewerManifestError, SnapshotMismatchError
 
 FORMAT = 1
+"""Version of all JSON objects in a store: manifests, results of restore tests and recovery locks."""
 MAX_LENGTH = 1024 * 1024
 """Maximum size of a manifest in bytes. A typical manifest has 3,000 bytes."""
 _MAX_TEXT_LENGTH = 4096
@@ -173,6 +175,8 @@ def read_manifest(snapshot: Path) -> dict[str, Any] | None:
         return check_fields(read_json(path, MAX_LENGTH), path)
     except FileNotFoundError:
         return None
+    except NewerFormatError as error:
+        raise NewerManifestError(str(error)) from error
     except FileError as error:
         raise ManifestError(str(error)) from error
 
@@ -183,6 +187,8 @@ def parse_manifest(data: bytes, source: str) -> dict[str, Any]:
         if len(data) > MAX_LENGTH:
             raise damaged_file_error(source, f"it is larger than {MAX_LENGTH} bytes")
         return check_fields(parse_json(data, source), source)
+    except NewerFormatError as error:
+        raise NewerManifestError(str(error)) from error
     except FileError as error:
         raise ManifestError(str(error)) from error
 
@@ -191,8 +197,10 @@ def check_fields(manifest: dict[str, Any], source: str | Path) -> dict[str, Any]
     """Return the manifest if each field that `build_manifest` writes has the correct type, or is null or missing.
 
     Raises:
-        FileError: it is damaged; the message includes the field and its value.
+        FileError: it is damaged or has a newer format; the message includes the field and its value.
     """
+    if _is_number(manifest.get("format")):
+        check_format(manifest, source, FORMAT)
     for name, (is_valid, expected) in _FIELDS.items():
         value = manifest.get(name)
         if value is not None and not is_valid(value):

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ..host.files import FileError
+from ..host.formats import NewerFormatError
 from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, affects_one_item, get_time, may_affect_one_item
 from .generations import read_generations
 from .names import UNKNOWN_TIME
@@ -89,7 +90,7 @@ def select_expired(
         try:
             manifest = copy.manifest() if entry.has_manifest else None
         except FileError as error:
-            if affects_one_item(error) and entry.name in own_names:
+            if affects_one_item(error) and entry.name in own_names and not isinstance(error, NewerFormatError):
                 return True
             skip(copy, error)
             return False

@@ -6,10 +6,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextlib import suppress
 from typing import Any, Optional
 
 from ..errors import CustodesError
+from ..host.formats import NewerFormatError
 from ..schema import sanitize
 from .stores.base import Store, StoredSnapshot, get_restore_test_name
 
@@ -22,12 +22,19 @@ SCHEMA = {"result": str, "tested_at": str, "seconds": int, "problem": str, "sha2
 def read_restore_test(
     store: Store, entry: StoredSnapshot, manifest: Mapping[str, Any] | None
 ) -> Optional[dict[str, Any]]:
-    """Return the fields of SCHEMA, or None if there is no readable result for this content."""
+    """Return the fields of SCHEMA, or None if there is no readable result for this content.
+
+    The result is ``unknown`` if a later release wrote it.
+    """
     if entry.has_restore_test and manifest:
         # A result that cannot be read must not keep a snapshot from being used.
-        with suppress(CustodesError):
+        try:
             result: dict[str, Any] = sanitize(store.read_manifest(get_restore_test_name(entry.name)), SCHEMA)
             return result if result["result"] in RESULTS and result["sha256"] == manifest.get("sha256") else None
+        except NewerFormatError as error:
+            return {**sanitize({}, SCHEMA), "result": "unknown", "problem": str(error)}
+        except CustodesError:
+            return None
     return None
 
 

@@ -11,11 +11,13 @@ from pathlib import Path
 from typing import Any
 
 from ..host.files import FileError, read_own_json, write_json
+from ..host.formats import check_format
 from ..host.untrusted import DataError, check_types
 from .manifest import check_fields
 from .names import time_in_name
 
 STATE = "state.json"
+FORMAT = 1
 MAX_OWN_SNAPSHOTS = 10_000
 """Limits the size of the state if no destination has retention rules."""
 
@@ -62,10 +64,12 @@ class State:
 
 
 def load(directory: Path) -> State:
-    """Read the state, which is empty before the first run. Raises FileError if it is damaged."""
+    """Read the state, which is empty before the first run. Raises FileError if it is damaged or newer."""
     path = directory / STATE
     try:
         fields = read_own_json(path)
+        check_format(fields, path, FORMAT)
+        fields.pop("format", None)
         check_types(fields, {"last_success": float, "last_run": float, "last_good": dict, "last_snapshot": dict})
         state = State(**fields)
         check_types(state.runs_since_read_back, int, "runs_since_read_back")
@@ -82,4 +86,4 @@ def load(directory: Path) -> State:
 
 def save(directory: Path, state: State) -> None:
     """Write the state. Raises FileError."""
-    write_json(directory / STATE, asdict(state))
+    write_json(directory / STATE, {"format": FORMAT, **asdict(state)})

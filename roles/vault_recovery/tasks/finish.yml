@@ -2,6 +2,7 @@
 - name: Write the record
   custodes.security_dr.vault_recovery_record:
     state: finished
+    require_canaries: true
     directory: "{{ __vault_recovery_directory }}"
     objective: "{{ vault_recovery_rto }}"
     rpo_objective: "{{ vault_recovery_rpo }}"

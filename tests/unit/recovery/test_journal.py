@@ -273,7 +273,7 @@ class TestEnd:
         self.start(recovery, directory)
         recovery.start(NODES, time_at(16))
         with pytest.raises(RecoveryError, match="this run did not read the canaries"):
-            recovery.end(RunResult(RECOVERED, 900), time_at(20))
+            recovery.end(RunResult(RECOVERED, 900), time_at(20), require_canaries=True)
         assert {JOURNAL_FILE, INIT_FILE} <= {path.name for path in directory.iterdir()}
 
     def test_refuses_success_of_a_run_that_was_not_started(
@@ -282,7 +282,7 @@ class TestEnd:
         self.start(recovery, directory)
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "later", "controller", "root"))
         with pytest.raises(RecoveryError, match="--start-at-task"):
-            recovery.end(RunResult(RECOVERED, 900), time_at(20))
+            recovery.end(RunResult(RECOVERED, 900), time_at(20), require_canaries=True)
 
     @pytest.mark.parametrize("status", [RECOVERED, FAILED])
     def test_releases_the_lock(

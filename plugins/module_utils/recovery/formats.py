@@ -1,0 +1,56 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the journals and the records of all releases.
+
+Every release writes format 1, but the first ones had fewer facts and other names. The content shows the difference.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from ..host.files import damaged_file_error, read_json, read_own_json
+from ..host.formats import check_format
+from ..host.untrusted import DataError, check_types
+
+JOURNAL_FORMAT, RECORD_FORMAT = 1, 1
+_JOURNAL_FIELDS = ("format", "started_at", "last_at", "runs", "steps")
+_EARLIER_RESTORE_STEPS = {"Begin the restore": "begun", "Wait for the Raft peers, restore": "done"}
+
+
+def read_journal(path: Path) -> dict[str, Any]:
+    """Return a journal with today's facts. Raises FileNotFoundError and FileError."""
+    journal = read_own_json(path)
+    check_format(journal, path, JOURNAL_FORMAT)
+    if missing := [name for name in _JOURNAL_FIELDS if name not in journal]:
+        raise damaged_file_error(path, f"it has no {', '.join(missing)}")
+    # A run whose first step has `not_used` did not record that it creates the temporary keys. Its plan shows that.
+    earlier_runs = {step["run"] for step in journal["steps"] if "not_used" in step["detail"]}
+    actions = {step["detail"].get("action") for step in journal["steps"] if step["run"] in earlier_runs}
+    if actions & {"initialize", "continue"}:
+        journal.setdefault("initializing", True)
+    if earlier_runs:
+        journal["nodes"] = [url.rstrip("/") for url in journal["nodes"]]
+    if "serves" in journal:
+        journal.setdefault("survivors_served", journal["serves"])
+    if journal.get("quorum") and "timestamp" not in journal["quorum"]:
+        journal["quorum"]["timestamp"] = f"{datetime.fromisoformat(journal['started_at']):%Y%m%dT%H%M%SZ}"
+    return journal
+
+
+def read_record(path: Path) -> dict[str, Any]:
+    """Return a record that has ``restore`` and ``cluster_id``. Raises FileNotFoundError and FileError."""
+    record = read_json(path)
+    check_format(record, path, RECORD_FORMAT)
+    if "restore" not in record:
+        try:
+            check_types(record, {"steps": [{"name": str}], "snapshot": {"manifest": dict}})
+        except DataError as error:
+            raise damaged_file_error(path, str(error)) from error
+        states = [_EARLIER_RESTORE_STEPS.get(step.get("name")) for step in record.get("steps") or ()]
+        record["restore"] = next(filter(None, reversed(states)), None)
+        record.setdefault("cluster_id", ((record.get("snapshot") or {}).get("manifest") or {}).get("cluster_id"))
+    return record
