@@ -38,6 +38,10 @@ action_groups:
     - vault_unseal
 plugin_routing:
   modules:
+    disk_space_info:
+      deprecation:
+        removal_date: "9999-12-31"
+        warning_text: Use the fact ansible_facts.mounts.
     vault_cluster_info:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_generate_root:

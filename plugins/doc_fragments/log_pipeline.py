@@ -74,7 +74,8 @@ options:
     description:
       - Local copy of all lines, written to C(all.log) in the C(path) directory (default C(/var/lib/fluent-bit/local)).
         Fluent Bit rotates the file when it reaches C(max_bytes) (default 100 MB). C(keep) is the number of rotated
-        files to keep (default 10).
+        files to keep (default 10). An upgraded installation keeps its directory.
     type: dict
     default: {}
+    aliases: [buffer]
 """

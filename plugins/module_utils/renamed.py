@@ -61,6 +61,9 @@ DRILL_PARTS = {"watchers": "monitoring"}
 STEP_DETAILS = {"index": "raft_index", "kept": "backup", "not_used": "skipped_snapshots"}
 """Keys in the details of the steps of a recovery record."""
 
+AGENT_UNITS = {"degraded-detection": "custodes-detection"}
+"""Services and their timers. The role vault_snapshot replaces its own units."""
+
 RESULTS = {
     "agent_service": {"blind": "blind_spots"},
     "drill_record": {"head": "newest_sha256", "killed": "killed_record"},

@@ -178,6 +178,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rollout import summarize_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS
 
 # Tests replace the root directory.
 ROOT = "/"
@@ -199,6 +200,7 @@ def main() -> None:
         },
         vault=False,
         private=["config"],
+        earlier_keys=RESULTS["agent_service"],
     )
     options = module.params
     # Mask only the secrets. Otherwise Ansible would mask every configuration value in the findings.

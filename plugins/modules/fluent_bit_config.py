@@ -39,8 +39,9 @@ options:
     description:
       - Maximum size of each output's queue on disk, in bytes. When a queue is full, Fluent Bit drops the oldest lines.
       - The module fails if the free disk space is less than the sum of all queues and the local files, plus a reserve.
+      - The default is 3 GB. An installation that has queues of 5 GB keeps that size.
     type: int
-    default: 3000000000
+    aliases: [bound_bytes]
   outage_seconds:
     description:
       - Longest backend outage to tolerate without losing lines, in seconds.
@@ -77,11 +78,13 @@ options:
     type: str
     choices: [yaml, classic]
     default: yaml
+    aliases: [form]
   config_directory:
     description:
       - Directory for C(custodes.yaml) or C(custodes.conf).
     type: path
     default: /etc/fluent-bit
+    aliases: [folder]
   binary:
     description:
       - Path to the Fluent Bit binary. If the binary does not exist and O(unit) is set, the module fails. In check
@@ -146,6 +149,7 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import NEVER, RESULTS, deprecated_aliases
 
 # The directory that is used as "/". Tests replace it.
 ROOT = "/"
@@ -156,10 +160,10 @@ SPEC: dict[str, dict[str, Any]] = {
     "primary": {"type": "dict"},
     "secondary": {"type": "dict"},
     "s3": {"type": "dict", "default": {}},
-    "local_file": {"type": "dict", "default": {}},
+    "local_file": {"type": "dict", "default": {}, **deprecated_aliases("buffer")},
     "redact": {"type": "list", "elements": "raw", "default": []},
     "snippet": {"type": "dict", "default": {}},
-    "queue_max_bytes": {"type": "int", "default": 3_000_000_000},
+    "queue_max_bytes": {"type": "int", **deprecated_aliases("bound_bytes")},
     "dead_letter_max_bytes": {"type": "int", "default": 0},
     "outage_seconds": {"type": "int", "default": 14400},
     "bytes_per_second": {"type": "int", "default": 100_000},
@@ -167,8 +171,8 @@ SPEC: dict[str, dict[str, Any]] = {
     "metrics_listen": {"type": "str"},
     "metrics_port": {"type": "int", "default": 2020},
     "secrets": {"type": "dict", "default": {}, "no_log": True},
-    "format": {"type": "str", "choices": ["yaml", "classic"], "default": "yaml"},
-    "config_directory": {"type": "path", "default": "/etc/fluent-bit"},
+    "format": {"type": "str", "choices": ["yaml", "classic"], "default": "yaml", **deprecated_aliases("form")},
+    "config_directory": {"type": "path", "default": "/etc/fluent-bit", **deprecated_aliases("folder")},
     "binary": {"type": "path", "default": "/opt/fluent-bit/bin/fluent-bit"},
     "unit": {"type": "str"},
     "manifest": {"type": "path"},
@@ -183,7 +187,12 @@ def main() -> None:
         vault=False,
         required_if=[("state", "present", ("inputs", "primary", "secondary"))],
         mutually_exclusive=[("unit", "manifest")],
+        earlier_keys=RESULTS["fluent_bit_config"],
     )
+    for name in ("primary", "secondary"):
+        if "bound_bytes" in (module.params[name] or {}):
+            message = f"{name}.bound_bytes is deprecated. Use {name}.queue_max_bytes."
+            module.deprecate(message, date=NEVER, collection_name="custodes.security_dr")
 
     def run(command: Any, environment: Any) -> tuple[int, str]:
         try:

@@ -25,7 +25,7 @@ def role_defaults(role):
         if match := re.fullmatch(
             rf"{{{{ lookup\('custodes.security_dr.renamed', '{name}', default=(.*)\) }}}}", str(value)
         ):
-            defaults[name] = ast.literal_eval(match[1])
+            defaults[name] = ast.literal_eval(re.sub(r"^__\S+ \| default", "", match[1]))
     return defaults
 
 

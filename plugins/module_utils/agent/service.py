@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import fcntl
 import os
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime
@@ -29,6 +30,7 @@ from ..host.paths import (
 )
 from ..host.run_lock import LOCK
 from ..host.untrusted import load_json
+from ..renamed import AGENT_UNITS
 from .desired_state import (
     CONFIG_DIRECTORY,
     PYTHON,
@@ -50,7 +52,15 @@ CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str
 DIRECTORIES = {"state_directory": 0o700, "log_directory": 0o700}
 """Configuration options that specify a directory. Missing directories are created."""
 PURGE_PATTERNS = {
-    "state_directory": ("baseline.json*", "state.json*", "sweep.json", "config.json", LOCK, ".*.partial"),
+    "state_directory": (
+        "baseline.json*",
+        "state.json*",
+        "memory.json*",
+        "sweep.json",
+        "config.json",
+        LOCK,
+        ".*.partial",
+    ),
     "log_directory": ("alerts.log*", "degraded-mode.log*", ".*.partial"),
 }
 """Files that a purge deletes in these directories. Other files there are kept."""
@@ -114,12 +124,14 @@ class Service:
         for name in unused_credentials:
             self._apply_change(f"credential {name} removed", self._remove, credential_path(name))
         units = self._activate_timer(changed_files)
+        self._remove_earlier_units(move_overrides=True)
         report, ran = self._verify_service(units, all_files, changed=bool(self._changes)) if verify else (None, False)
         return Outcome(list(dict.fromkeys(self._changes)), _build_diffs(changed_files), report, ran, self._warnings)
 
     def uninstall(self, *, purge: bool = False) -> Outcome:
         """Stop and remove the service. Keep its data unless `purge` is set. Raises ServiceError and FileError."""
         self._preflight()
+        self._remove_earlier_units(move_overrides=False)
         desired = self.desired
         config = {**desired.config, **self.host.read_config(desired.config_file)}
         units = [f"{UNITS_DIRECTORY}/{name}" for name in sorted(desired.units, reverse=True)]
@@ -159,6 +171,37 @@ class Service:
             for path in removed
         ]
         return Outcome(self._changes, diffs, None, False, [])
+
+    def _remove_earlier_units(self, *, move_overrides: bool) -> None:
+        """Remove the units that ran this command under an earlier name. Both names use the same files."""
+        desired = self.desired
+        runs_agent = rf"(?m)^ExecStart=\S+ {re.escape(desired.command)} .*--config {re.escape(desired.config_file)}$"
+        for earlier, successor in AGENT_UNITS.items():
+            timer, service = f"{earlier}.timer", f"{earlier}.service"
+            if f"{successor}.timer" not in desired.units or service in desired.units:
+                continue
+            if not re.search(runs_agent.encode(), self.host.read(f"{UNITS_DIRECTORY}/{service}")):
+                continue
+            if self._exists(f"{UNITS_DIRECTORY}/{timer}"):
+                self._apply_change("", self._systemctl, "disable", "--now", timer)
+            self._apply_change("", self._systemctl, "stop", service)
+            for kind in ("timer", "service") if move_overrides else ():
+                source, target = (f"{UNITS_DIRECTORY}/{name}.{kind}.d" for name in (earlier, successor))
+                if self._exists(source) and self._exists(target):
+                    self._warnings.append(f"{source} no longer applies. Move its settings to {target}.")
+                elif self._exists(source):
+                    self._apply_change(f"{source} moved to {target}", self._move, source, target)
+            # The service comes last, because an interrupted run recognizes the units by it.
+            for path in filter(self._exists, (f"{UNITS_DIRECTORY}/{timer}", f"{UNITS_DIRECTORY}/{service}")):
+                self._apply_change(f"{path} removed", self._remove, path)
+            self._apply_change("", self._systemctl, "daemon-reload")
+            self._apply_change("", self._run, ["systemctl", "reset-failed", timer, service], {})
+
+    def _move(self, source: str, target: str) -> None:
+        try:
+            os.rename(self.host.path(source), self.host.path(target))
+        except OSError as error:
+            raise ServiceError(f"Cannot move {source}: {explain(error)}. Fix the cause and run this again.") from error
 
     def _preflight(self) -> None:
         self.desired.validate()

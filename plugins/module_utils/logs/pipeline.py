@@ -7,21 +7,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from typing import Any
 
-from ..host.files import read_regular
-from ..host.untrusted import MAX_BYTES
 from ..options import list_unknown
 from ..redaction import find_inline_secrets, looks_like_token
-from . import fluent_bit, kubernetes, listeners, preflight, rotation, s3, snippet
+from . import defaults, fluent_bit, kubernetes, listeners, preflight, rotation, s3, snippet
 from .errors import LogsError
 from .formats import PARSERS_FILE
 from .inputs import UNIT
 from .install import UNITS_DIRECTORY, Change, CommandRunner, File, Installation, environment_file, metrics_ready
 from .outputs import PRIMARY, SECONDARY
 
-LOCAL_DIRECTORY = "/var/lib/fluent-bit/local"
 _OPTIONS = {
     "input": {"type", "path", "exclude", "read_from_tail", *listeners.OPTIONS},
     "output": {
@@ -56,12 +52,14 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
     absent, manifest = params["state"] == "absent", params["manifest"]
     secrets = _validate_secrets(params["secrets"])
     service = UNIT if params["unit"] is not None else None
-    options = {} if absent else _build_options(params)
+    options = {} if absent else _build_options(_fill_in(params, defaults.choose(params, root)))
     duplicate_warnings: list[str] = []
     if not absent:
         preflight.validate_options(options, None if manifest else secrets, None if manifest else root)
         options, duplicate_warnings = rotation.exclude_rotated(options, None if manifest else root)
-        options, position_warnings = rotation.keep_positions(options, "" if manifest else _read_config(params, root))
+        options, position_warnings = rotation.keep_positions(
+            options, "" if manifest else defaults.read_installed(params, root)
+        )
         duplicate_warnings += position_warnings
     config = [] if absent else _render_config(params, options)
     files = _plan_files(params, options, config, secrets)
@@ -86,17 +84,20 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
     return {**_describe_changes(changes), **result, "warnings": warnings}
 
 
-def _read_config(params: Mapping[str, Any], root: str) -> str:
-    """Return the installed configuration in either format, or "" if there is none."""
-    for name in ("custodes.yaml", "custodes.conf"):
-        with suppress(OSError):
-            path = f"{root.rstrip('/')}{params['config_directory']}/{name}"
-            return read_regular(path, MAX_BYTES).decode(errors="replace")
-    return ""
-
-
 def _describe_changes(changes: Iterable[Change]) -> dict[str, Any]:
     return {"changed_files": [change.desired.path for change in changes], "diff": [change.diff for change in changes]}
+
+
+def _fill_in(params: Mapping[str, Any], default: defaults.Defaults) -> dict[str, Any]:
+    """Return the options with this installation's defaults, and with today's name of an output's queue size."""
+    filled = {**params, "local_file": {"path": default.local_directory, **params["local_file"]}}
+    if params["queue_max_bytes"] is None:
+        filled["queue_max_bytes"] = default.queue_max_bytes
+    for alias in (PRIMARY, SECONDARY):
+        output = filled[alias] = dict(params[alias])
+        if "bound_bytes" in output:
+            output.setdefault("queue_max_bytes", output.pop("bound_bytes"))
+    return filled
 
 
 def _build_options(params: Mapping[str, Any]) -> dict[str, Any]:
@@ -109,11 +110,10 @@ def _build_options(params: Mapping[str, Any]) -> dict[str, Any]:
     inputs = [_convert_input(number, spec) for number, spec in enumerate(params["inputs"])]
     outputs = {alias: _convert_output(alias, params[alias]) for alias in (PRIMARY, SECONDARY)}
     _reject_secrets(params)
-    local_file = {"path": LOCAL_DIRECTORY, **params["local_file"]}
     options = {
         "inputs": inputs,
         "outputs": outputs,
-        "local_file": local_file,
+        "local_file": params["local_file"],
         "s3": params.get("s3"),
         "dead_letter_max_bytes": params.get("dead_letter_max_bytes"),
         "redact": params.get("redact"),

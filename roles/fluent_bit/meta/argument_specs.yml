@@ -71,7 +71,8 @@ argument_specs:
         type: int
         default: 100000
       fluent_bit_queue_max_bytes:
-        description: Maximum size of each backend's queue on disk, in bytes. When a queue is full, the oldest lines are dropped.
+        description:
+          Maximum size of each backend's queue on disk, in bytes. When a queue is full, the oldest lines are dropped. An upgraded host keeps its size.
         type: int
         default: 3000000000
       fluent_bit_storage_directory:
@@ -79,7 +80,7 @@ argument_specs:
         type: path
         default: /var/lib/fluent-bit/storage
       fluent_bit_local_directory:
-        description: Directory for C(all.log), the local copy of all log lines.
+        description: Directory for C(all.log), the local copy of all log lines. An upgraded host keeps its directory.
         type: path
         default: /var/lib/fluent-bit/local
       fluent_bit_local_max_bytes:

@@ -1,4 +1,9 @@
 ---
+- name: Read the defaults of this installation
+  custodes.security_dr.fluent_bit_defaults_info:
+    config_directory: "{{ fluent_bit_config_directory }}"
+  register: __fluent_bit_defaults
+
 - name: Create the queue and local log directories
   custodes.security_dr.safe_directory:
     path: "{{ item }}"

@@ -1,4 +1,12 @@
 ---
+- name: Read the defaults of the existing ConfigMap
+  custodes.security_dr.fluent_bit_defaults_info:
+    manifest: "{{ __fluent_bit_manifest }}"
+  register: __fluent_bit_defaults
+  delegate_to: localhost
+  become: false
+  run_once: true
+
 - name: Write the ConfigMap
   custodes.security_dr.fluent_bit_config:
     inputs: "{{ fluent_bit_inputs }}"

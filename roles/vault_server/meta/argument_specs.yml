@@ -48,7 +48,7 @@ argument_specs:
           - Directory on the host for releases that are installed from an archive or a binary. Each release gets its own subdirectory.
           - Only root may have write access to the directory and its parent directories, because root runs the programs in it.
             The role fails if any other user has write access.
-          - The default is C(/usr/local/lib/vault-releases) or C(/usr/local/lib/openbao-releases).
+          - The default is C(/usr/local/lib/vault-releases) or C(/usr/local/lib/openbao-releases). An upgraded host keeps its directory.
         type: path
       vault_server_user:
         description: User and group that run the server. The default is V(vault) or V(openbao).

@@ -2,6 +2,10 @@
 - name: Check the options and the existing data
   ansible.builtin.include_tasks: preflight.yml
 
+- name: Find the default directory for releases
+  ansible.builtin.import_tasks: earlier_releases.yml
+  when: vault_server_install_method != 'package'
+
 - name: Install the KMS plugin
   ansible.builtin.include_tasks: install_plugin.yml
   when: vault_server_kms_plugin | length > 0

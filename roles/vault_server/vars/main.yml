@@ -65,6 +65,7 @@ __vault_server_old_path: >-
 # Each release has its own directory, named after the checksum of its archive or program. /usr/local/bin/vault is a link to
 # the active release. The role changes the link only after it copied the program completely and checked that it runs.
 __vault_server_release_file: "{{ vault_server_releases_directory }}/{{ __vault_server_sum[:12] }}/{{ __vault_server_traits.command }}"
+__vault_server_keeps_releases: "{{ __vault_server_earlier_releases.stdout_lines | default([]) | length == 4 }}"
 # install_plugin.yml overrides these to install the KMS plugin with the same tasks.
 __vault_server_archive: "{{ vault_server_archive if vault_server_install_method == 'archive' else '' }}"
 __vault_server_archive_member: "{{ __vault_server_traits.command }}"

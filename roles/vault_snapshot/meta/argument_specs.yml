@@ -128,8 +128,10 @@ argument_specs:
         type: path
         default: /usr/bin/python3
       vault_snapshot_requirements:
-        description: Requirements file on the controller, with a version and hashes for every package. The default file is part of the role.
-        type: str
+        description:
+          - Requirements file on the controller, with a version and hashes for every package. The default file is part of the role.
+          - Alternatively, a list of pip requirements, which the role installs without checking hashes.
+        type: raw
         default: requirements.lock
       vault_snapshot_wheels:
         description: Directory of wheels on the controller, for hosts without access to a package index.

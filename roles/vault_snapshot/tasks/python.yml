@@ -41,7 +41,8 @@
 
 - name: Copy the list of pinned Python packages to the host
   ansible.builtin.copy:
-    src: "{{ vault_snapshot_requirements }}"
+    src: "{{ omit if __vault_snapshot_has_list else vault_snapshot_requirements }}"
+    content: "{{ __vault_snapshot_list if __vault_snapshot_has_list else omit }}"
     dest: "{{ __vault_snapshot_home }}/requirements.lock"
     owner: root
     group: root
@@ -68,7 +69,8 @@
     # By default, the module runs Python in /tmp, where any user can plant a Python module.
     chdir: "{{ __vault_snapshot_home }}"
     extra_args: >-
-      --require-hashes --only-binary=:all: {{ '' if __vault_snapshot_optional is skipped else '--requirement optional.lock' }}
+      {{ '' if __vault_snapshot_has_list else '--require-hashes --only-binary=:all:' }}
+      {{ '' if __vault_snapshot_optional is skipped else '--requirement optional.lock' }}
       {{ ('--no-index --find-links ' ~ __vault_snapshot_home ~ '/wheels') if vault_snapshot_wheels | length > 0 else '' }}
   # Without this variable, each of the module's three pip commands can query the package index for a newer pip.
   environment:

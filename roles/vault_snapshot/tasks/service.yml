@@ -19,3 +19,6 @@
     enabled: true
     daemon_reload: "{{ __vault_snapshot_units is changed }}"
   when: not (ansible_check_mode and __vault_snapshot_units is changed)
+
+- name: Remove the units of an earlier release
+  ansible.builtin.import_tasks: earlier_units.yml

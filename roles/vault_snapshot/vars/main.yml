@@ -12,6 +12,9 @@ __vault_snapshot_stores: "{{ __vault_snapshot_other_stores | default(vault_snaps
 __vault_snapshot_needs_optional: >-
   {{ __vault_snapshot_stores | map(attribute='type') | intersect(['gcs', 'azure']) | length > 0
   or __vault_snapshot_stores | map('list') | flatten | select('match', 'age_') | list | length > 0 }}
+# Ansible also accepts a list as one string with commas.
+__vault_snapshot_has_list: "{{ vault_snapshot_requirements is not string or vault_snapshot_requirements is match('[^/]*[<>=,]') }}"
+__vault_snapshot_list: "{{ [vault_snapshot_requirements] | flatten | join('\n') | regex_replace(', *(?=[A-Za-z](?![\\w,-]*]))', '\n') }}\n"
 # Ansible's pip module needs the package "packaging" in the system's Python. Debian has venv in a separate package.
 __vault_snapshot_packages:
   Debian: [python3-venv, python3-packaging]

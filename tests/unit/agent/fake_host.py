@@ -87,7 +87,7 @@ class FakeHost:
             return 0, "\n".join(self._format_properties(name) for name in names[1:]), ""
         if verb == "daemon-reload":
             self._load()
-        if verb in ("enable", "disable"):
+        if verb in ("enable", "disable") and TIMER in names:
             if not self._unit(TIMER).exists():
                 return 1, "", f"Unit file {TIMER} does not exist."
             self.enabled = verb == "enable"

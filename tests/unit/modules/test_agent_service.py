@@ -87,3 +87,39 @@ def test_refuses_a_missing_python_interpreter(run: Runner, host: FakeHost) -> No
     before = host.tree()
     assert "/no/python is not a working Python 3.9" in run.fails(interpreter="/no/python")["msg"]
     assert host.tree() == before
+
+
+def install_earlier_units(host, command="/usr/local/bin/custodes detect --run --config /etc/custodes/detect.json"):
+    units = host.file("/etc/systemd/system")
+    (units / "degraded-detection.service").write_text(f"[Service]\nExecStart={command}\n")
+    (units / "degraded-detection.timer").write_text(UNITS["custodes-detection.timer"])
+    return units
+
+
+def test_an_upgrade_replaces_the_earlier_units_and_moves_their_overrides(run, host):
+    units = install_earlier_units(host)
+    (units / "degraded-detection.service.d").mkdir()
+    (units / "degraded-detection.service.d/proxy.conf").touch()
+    predicted, applied, _again, _last = run.check_and_apply_twice()
+    assert predicted["changes"] == applied["changes"]
+    assert applied["blind"] == []
+    assert list(units.glob("degraded-*")) == []
+    assert (units / f"{SERVICE}.d/proxy.conf").exists()
+    assert "systemctl disable --now degraded-detection.timer" in host.calls
+    assert (host.enabled, host.active) == (True, True)
+
+
+def test_an_uninstallation_removes_the_earlier_units_and_purges_their_state(run, host):
+    install_earlier_units(host)
+    host.file(CONFIG["state_directory"]).mkdir(parents=True)
+    host.file(f"{CONFIG['state_directory']}/memory.json").touch()
+    run.check_and_apply_twice(state="absent", purge=True)
+    assert host.tree() == {}
+
+
+@pytest.mark.parametrize("state", ["present", "absent"])
+def test_keeps_a_foreign_unit_with_the_earlier_name(run, host, state):
+    units = install_earlier_units(host, "/usr/local/bin/own-script")
+    assert "failed" not in run(state=state)
+    assert len(list(units.glob("degraded-*"))) == 2
+    assert [call for call in host.calls if "degraded" in call] == []
