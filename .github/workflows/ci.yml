@@ -25,6 +25,9 @@ jobs:
         command: ${{ fromJSON(github.event_name == 'schedule' && '["test-all", "demo"]' || '["test", "demo"]') }}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
+        with:
+          # A Molecule step deploys an earlier release.
+          fetch-depth: 0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065  # v5.6.0
         with:
           python-version: "3.12"

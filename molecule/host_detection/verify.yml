@@ -18,3 +18,6 @@
 
 - name: Verify that an uninstallation leaves only the data
   ansible.builtin.import_playbook: verify/uninstall.yml
+
+- name: Verify that an upgrade from an earlier release loses nothing and runs nothing twice
+  ansible.builtin.import_playbook: verify/released.yml
