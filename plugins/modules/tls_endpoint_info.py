@@ -136,6 +136,7 @@ from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints as tls
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import IMPORT_ERROR, Bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
@@ -160,6 +161,7 @@ def main() -> None:
             "required": {"type": "bool", "default": False},
         },
         vault=False,
+        earlier_keys=RESULTS["tls_endpoint_info"],
     )
     if IMPORT_ERROR is not None:
         module.fail_json(msg=missing_required_lib("cryptography and pyOpenSSL"), exception=str(IMPORT_ERROR))

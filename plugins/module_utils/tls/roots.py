@@ -19,6 +19,7 @@ from contextlib import contextmanager
 from datetime import datetime, timezone
 from typing import Any, NamedTuple, Optional
 
+from ..renamed import RESULTS
 from .errors import TlsError
 
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----\s(.*?)-----END CERTIFICATE-----", re.DOTALL)
@@ -218,8 +219,10 @@ def check_endpoint_scan(
             f"Cannot remove {root_names} without an endpoint scan showing that no server certificate chains "
             f"to it. {advice}"
         )
-    for result in endpoint_scan:
+    earlier_keys = RESULTS["tls_endpoint_info"]
+    for entry in endpoint_scan:
         try:
+            result = {earlier_keys.get(f"certificates.{key}", key): entry[key] for key in entry} | dict(entry)
             name, anchor, checked_at = (
                 str(result["name"]),
                 result.get("anchor"),

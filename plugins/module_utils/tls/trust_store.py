@@ -9,6 +9,7 @@ A certificate is removed only if it is listed in `roots`. A change that would re
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
@@ -19,7 +20,7 @@ from ..host.paths import remove_empty_directory
 from ..host.service_paths import Permissions, ensure_directory, put, read, resolve
 from .errors import TlsError
 from .keystore import Keystore
-from .roots import Root, reject_expired
+from .roots import Root, reject_expired, split_bundle
 from .service_environment import Service
 from .store_files import (
     HEADER,
@@ -119,10 +120,21 @@ class TrustStore:
         self._listed_fingerprints = {root.fingerprint for root in roots}
 
     def plan(
-        self, bundles: Sequence[BundleFile] = (), keystores: Sequence[Keystore] = (), services: Sequence[Service] = ()
+        self,
+        bundles: Sequence[BundleFile] = (),
+        keystores: Sequence[Keystore] = (),
+        services: Sequence[Service] = (),
+        elsewhere: str = "",
     ) -> Plan:
-        """Return the pending changes without applying them."""
-        trusted: set[str] = set()
+        """Return the pending changes without applying them.
+
+        Args:
+            elsewhere: PEM certificates that the caller replaces with `bundle()`. They count as trusted.
+        """
+        trusted = set(split_bundle(elsewhere.encode(), "The option 'elsewhere'"))
+        if trusted:
+            reject_unlisted("The option 'elsewhere'", sorted(trusted), self._listed_fingerprints)
+            reject_expired(self._roots, trusted, "the bundle in 'elsewhere'")
         files = [*bundles, *(service.bundle for service in services)]
         keystores = list({identify(keystore.path): keystore for keystore in keystores}.values())
         self._check_paths(files, keystores)
@@ -266,7 +278,7 @@ class TrustStore:
                 )
             system = {key: pem for key, pem in self._system.roots().items() if key not in self._listed_fingerprints}
             # The distribution may have removed a root since this module copied it.
-            copied = {key for key in existing if before and _system_label(key) in before.data}
+            copied = _find_system_copies(before.data, existing, path) if before else set()
         reject_unlisted(path, existing, {*self._listed_fingerprints, *system, *copied})
         reject_expired(self._roots, existing, path)
         trusted.update(existing)
@@ -341,6 +353,14 @@ def _read_replaceable(path: str) -> tuple[Optional[Content], dict[str, bytes]]:
 
 def _system_label(fingerprint: str) -> bytes:
     return f"# System root {fingerprint}\n".encode()
+
+
+def _find_system_copies(data: bytes, existing: Mapping[str, bytes], path: str) -> set[str]:
+    """Return the fingerprints of the certificates that this module copied from the system trust store."""
+    if data.startswith(HEADER) and b"# System root " not in data:
+        # The first layout has no labels on system roots. Only the listed roots follow a comment, which is their name.
+        return set(split_bundle(re.sub(rb"(?m)^#.*\n-----BEGIN [^#]*?-----END .*\n", b"", data[len(HEADER) :]), path))
+    return {key for key in existing if _system_label(key) in data}
 
 
 def _mark(marker: str) -> None:
