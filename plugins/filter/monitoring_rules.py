@@ -68,6 +68,13 @@ options:
         job.
     type: bool
     default: true
+  installed:
+    description:
+      - Text of the rule files that Prometheus has now. An alert that has an earlier name there keeps that name, unless
+        O(overrides) has its other name.
+    type: str
+    default: ""
+    version_added: 1.1.0
 """
 
 EXAMPLES = r"""
@@ -92,6 +99,10 @@ from ansible.errors import AnsibleFilterError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import targets
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.budget import describe_late_alerts
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.earlier_names import (
+    choose_names,
+    rename_alerts,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import apply_overrides
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rules import select
@@ -109,9 +120,11 @@ def monitoring_rules(
     expected_targets: Mapping[str, Any] | None = None,
     scrape_configs: Sequence[Mapping[str, Any]] = (),
     other_jobs: bool = True,
+    installed: str = "",
 ) -> dict[str, Any]:
     """Return the rules for one Prometheus server; see DOCUMENTATION."""
     try:
+        source = rename_alerts(source, choose_names(overrides or {}, installed))
         standard = select(source, components, jobs or {}, prometheus, labels or {})
         rules = apply_overrides(standard, overrides or {}, runbook_url, source)
         targets.check_cluster_labels(scrape_configs, jobs or {})

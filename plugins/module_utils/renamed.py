@@ -49,7 +49,7 @@ DETECTION_RULES = {
     "scan.blind": "scan.blind_spot",
 }
 
-ALERTS = {"HostDetectionBlind": "HostDetectionBlindSpots"}
+ALERTS = {"HostDetectionBlindSpots": "HostDetectionBlind"}
 METRICS = {"host_detection_blind": "host_detection_blind_spots"}
 REPORTS = {
     "detect": {"blind": "blind_spots"},

@@ -51,6 +51,7 @@ options:
       - Seconds after which Alertmanager resolves the alert.
     type: float
     default: 600.0
+    aliases: [lasts]
 """
 
 EXAMPLES = r"""
@@ -75,6 +76,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import deprecated_aliases
 
 
 def main() -> None:
@@ -86,7 +88,7 @@ def main() -> None:
             "labels": {"type": "dict", "required": True},
             "annotations": {"type": "dict", "default": {}},
             "state": {"type": "str", "choices": ["firing", "resolved"], "default": "firing"},
-            "duration": {"type": "float", "default": 600.0},
+            "duration": {"type": "float", "default": 600.0, **deprecated_aliases("lasts")},
         },
         vault=False,
     )

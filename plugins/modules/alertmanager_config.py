@@ -35,7 +35,8 @@ attributes:
 notes:
   - The module runs on the Alertmanager host. It reloads Alertmanager, but never restarts it.
   - If O(dest) contains a configuration that this module did not write, the module keeps a copy of that file in the same
-    directory, with the suffix C(.orig).
+    directory, with the suffix C(.orig). It never overwrites a copy. Further copies end in C(.orig.1), C(.orig.2) and so
+    on, and stay until you remove them.
 options:
   receivers:
     description:

@@ -285,3 +285,29 @@ def test_the_role_keeps_go_templates_and_the_playbook_asks(start: Callable[..., 
     assert confirmed.rc == 0, confirmed.output
     assert "chat (slack): accepted." in confirmed.output
     assert site.hooks.arrived("chat")[0].body["attachments"][0]["text"] == "Hello chat"
+
+
+BLIND = ("HostDetectionBlind", "HostDetectionBlindSpots")
+
+
+@pytest.mark.parametrize("name", BLIND)
+def test_routes_and_inhibit_rules_match_both_names_of_an_alert(site: Site, name: str) -> None:
+    matching = {
+        "quoted": {"matchers": [f'alertname="{name}"']},
+        "list": {"matchers": [f"{{id!=none, alertname = {name}}}"]},
+        "regex": {"matchers": [f'alertname=~"Unused|{name}"']},
+        "match": {"match": {"alertname": name}},
+        "match_re": {"match_re": {"alertname": rf"^(\d|{name})$"}},
+    }
+    others = {"not": {"matchers": [f"alertname!={name}"]}, "label": {"matchers": [f"my_alertname={name}"]}}
+    routes = [{**matchers, "receiver": key, "continue": True} for key, matchers in (matching | others).items()]
+    own = {
+        "route": {"routes": routes},
+        "receivers": [{"name": route["receiver"]} for route in routes],
+        "inhibit_rules": [{"source_matchers": ["alertname=Other"], "target_match": {"alertname": name}}],
+    }
+    assert site.configure(config=own)["changed"]
+    site.send(*({"alertname": sent, "id": sent} for sent in (*BLIND, "Other")))
+    routed = {alert["labels"]["id"]: {item["name"] for item in alert["receivers"]} for alert in site.get("alerts")}
+    assert routed == {**{sent: set(matching) for sent in BLIND}, "Other": {"not"}}
+    wait_for("the inhibition", lambda: site.inhibited() == set(BLIND), 30)

@@ -576,7 +576,7 @@ situations:
       'host_detection_findings{rule="r",severity="critical"}': [0, 1, 0]
       'host_detection_findings{rule="r",severity="medium"}': [0, 0, 1]
 
-  - alert: HostDetectionBlindSpots
+  - alert: HostDetectionBlind
     fault: Scans cannot read a location
     near_miss: The next scan can read it
     measured: 929

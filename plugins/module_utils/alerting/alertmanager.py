@@ -26,6 +26,7 @@ from .alertmanager_own import (
     list_integrations,
     resolve_own_config,
 )
+from .earlier_names import match_both_names
 from .errors import AlertingError
 
 NULL_RECEIVER = "null"
@@ -173,7 +174,7 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
                 "target_matchers": ['alertname=~"VaultAutopilotUnhealthy|VaultNoFailureTolerance"'],
                 "equal": ["cluster", "namespace"],
             },
-            *map(guard_inhibit_rule, own.get("inhibit_rules", [])),
+            *(match_both_names(guard_inhibit_rule(rule)) for rule in own.get("inhibit_rules", [])),
         ],
     }
 
@@ -181,7 +182,7 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
 def _build_routes(options: Mapping[str, Any], own_route: Optional[Mapping[str, Any]]) -> list[dict[str, Any]]:
     muted = options.get("mute_time_intervals") or {}
     routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
-    routes += [guard_route(own_route)] if own_route else []
+    routes += [match_both_names(guard_route(own_route))] if own_route else []
     # Discard heartbeats here. Otherwise, the routes below would send them to the other receivers.
     routes.append({"matchers": [f'alertname=~"{"|".join(HEARTBEAT_ALERTS)}"'], "receiver": NULL_RECEIVER})
     timing = _build_timing("critical", muted.get("critical"))

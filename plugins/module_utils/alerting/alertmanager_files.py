@@ -32,7 +32,9 @@ from ..redaction import hide_url
 from .errors import AlertingError
 from .prometheus import Http
 
-HEADER = b"# Written by custodes.security_dr.alertmanager_config, which replaces all of it. Previous file: *.orig\n"
+SIGNATURE = b"# Written by custodes.security_dr.alertmanager_config,"
+"""Identifies the files of every release, so it must never change. The rest of the line differs between releases."""
+HEADER = SIGNATURE + b" which replaces all of it. Previous file: *.orig\n"
 SECRETS_DIRECTORY = "alertmanager-secrets"
 """The directory of the secrets and templates, located next to the configuration."""
 FILE_MODE = 0o640
@@ -117,10 +119,10 @@ def format_for_diff(content: Optional[Content]) -> str:
     """Return a configuration for the diff. Hide possible secrets, and content that the module did not write."""
     if content is None:
         return ""
-    if not content.data.startswith(HEADER):
+    if not content.data.startswith(SIGNATURE):
         return "(not written by this module, and not shown: it may hold secrets)\n"
     try:
-        config = load_json(content.data[len(HEADER) :])
+        config = load_json(content.data.partition(b"\n")[2])
         config = {key: value if key in PUBLIC_SECTIONS else _hide(value, key) for key, value in config.items()}
     except (ValueError, KeyError, TypeError, AttributeError):
         return "(changed by hand, and not shown: it may hold secrets)\n"
@@ -185,21 +187,31 @@ class ConfigFiles:
             self._plan_write(os.path.join(self.secrets_directory, name), text.encode())
             for name, text in secrets.items()
         ]
-        if current and not current.data.startswith(HEADER):
-            candidates.append(Change(self._original, read(self._original, MAX_FILE_BYTES), current))
+        if current and not current.data.startswith(SIGNATURE):
+            backup = self.find_backup_path(current.data)
+            if read(backup, MAX_FILE_BYTES) is None:
+                candidates.append(Change(backup, None, current))
         candidates.append(self._plan_write(self.dest, config))
         candidates += self._plan_secret_removal(secrets)
         return [change for change in candidates if change.before != change.after]
 
+    def find_backup_path(self, data: bytes) -> str:
+        """Return the first of .orig, .orig.1, .orig.2 and so on that is free or already has this content."""
+        path, number = self._original, 0
+        while (saved := read(path, MAX_FILE_BYTES)) and saved.data != data:
+            number += 1
+            path = f"{self._original}.{number}"
+        return path
+
     def find_foreign_config(self) -> Optional[bytes]:
         """Return the content of the configuration if the module did not write it."""
         current = read(self.dest, MAX_FILE_BYTES)
-        return current.data if current and current.data.strip() and not current.data.startswith(HEADER) else None
+        return current.data if current and current.data.strip() and not current.data.startswith(SIGNATURE) else None
 
     def plan_removal(self) -> list[Change]:
         """Return the changes for state=absent, which restore the configuration from before the first run."""
         current, original = read(self.dest, MAX_FILE_BYTES), read(self._original, MAX_FILE_BYTES)
-        if current is None or not current.data.startswith(HEADER):
+        if current is None or not current.data.startswith(SIGNATURE):
             # An interrupted run may have restored the configuration without removing the other files.
             leftovers = [Change(self._original, original, None)] if original and original == current else []
             return [*leftovers, *self._plan_secret_removal(())]
@@ -279,7 +291,7 @@ class ConfigFiles:
 
         amtool must not open other templates, see _check_original. Alertmanager checks them when it reloads.
         """
-        config = load_json(data[len(HEADER) :])
+        config = load_json(data.partition(b"\n")[2])
         if "templates" not in config:
             return data
         copies = []

@@ -72,7 +72,8 @@ def _plan_install(
                 "would stop working. Nothing was changed. To keep them, put the content of the file into 'config' "
                 "(alertmanager_routes_config). To discard them, set 'replace' (alertmanager_routes_replace) to true."
             )
-        warn(f"The module replaces {dest}, and keeps a copy as {dest}.orig. Only the settings in 'config' stay active.")
+        backup = files.find_backup_path(foreign)
+        warn(f"The module replaces {dest}, and keeps a copy as {backup}. Only the settings in 'config' stay active.")
     contents = {name: secrets.value(name, "This") for name in sorted(secrets.used)}
     return files.plan_install(serialize_config(config), {**contents, **options["templates"]})
 

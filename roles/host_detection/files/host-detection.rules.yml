@@ -70,8 +70,9 @@ groups:
             "custodes detect --last" on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
 
-      - alert: HostDetectionBlindSpots
-        expr: host_detection_blind_spots > (0)
+      # An agent exports one or both names of the metric.
+      - alert: HostDetectionBlind
+        expr: (host_detection_blind_spots or host_detection_blind) > (0)
         for: 15m
         keep_firing_for: 1m
         labels:
@@ -81,7 +82,7 @@ groups:
           description: >-
             The scan cannot read {{ $value }} location(s), where an intruder could hide something. To list them, run
             "custodes detect --last" on {{ $labels.instance }}.
-          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind-spots.md
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind.md
 
       - alert: HostDetectionUndelivered
         expr: >-

@@ -26,8 +26,8 @@ tests:
       - {eval_time: 5h, alertname: HostDetectionFailed}
       - {eval_time: 70m, alertname: HostDetectionFinding}
       - {eval_time: 5h, alertname: HostDetectionFinding}
-      - {eval_time: 70m, alertname: HostDetectionBlindSpots}
-      - {eval_time: 5h, alertname: HostDetectionBlindSpots}
+      - {eval_time: 70m, alertname: HostDetectionBlind}
+      - {eval_time: 5h, alertname: HostDetectionBlind}
       - {eval_time: 70m, alertname: HostDetectionUndelivered}
       - {eval_time: 5h, alertname: HostDetectionUndelivered}
       - {eval_time: 70m, alertname: HostDetectionRebaselined}
@@ -121,9 +121,9 @@ tests:
     input_series:
       - {series: 'host_detection_blind_spots{job="node", instance="app-1"}', values: 0x10 2x30}
     alert_rule_test:
-      - {eval_time: 20m, alertname: HostDetectionBlindSpots}
+      - {eval_time: 20m, alertname: HostDetectionBlind}
       - eval_time: 30m
-        alertname: HostDetectionBlindSpots
+        alertname: HostDetectionBlind
         exp_alerts:
           - exp_labels: {severity: warning, instance: app-1, job: node}
             exp_annotations:
@@ -131,7 +131,19 @@ tests:
               description: >-
                 The scan cannot read 2 location(s), where an intruder could hide something. To list them, run
                 "custodes detect --last" on app-1.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind-spots.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind.md
+
+  - name: Each host has one alert, whichever names of the metric its agent exports
+    interval: 1m
+    input_series:
+      - {series: 'host_detection_blind{job="node", instance="earlier"}', values: 2x30}
+      - {series: 'host_detection_blind{job="node", instance="both"}', values: 2x30}
+      - {series: 'host_detection_blind_spots{job="node", instance="both"}', values: 2x30}
+      - {series: 'host_detection_blind{job="node", instance="healthy"}', values: 0x30}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (instance) (ALERTS{alertname="HostDetectionBlind", alertstate="firing"})
+        exp_samples: [{labels: '{instance="earlier"}', value: 1}, {labels: '{instance="both"}', value: 1}]
 
   - name: No webhook accepts the pending alerts
     interval: 1m

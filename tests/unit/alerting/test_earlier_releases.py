@@ -1,0 +1,81 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the Alertmanager files and alert names of earlier releases.
+
+The samples are the output of each release's alertmanager_config (one webhook in `critical`, reload=false), and of its
+role monitoring_rules (monitoring_rules_components=[host_detection]).
+"""
+
+from __future__ import annotations
+
+import pytest
+from ansible.errors import AnsibleFilterError
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager
+from tools.checkout import ROOT
+from unit.alerting.test_alertmanager_files import GROUP, Site
+from unit.alerting.test_overrides import customize, find
+from unit.modules.runner import Runner
+
+RELEASED = ROOT / "tests" / "released"
+NAMES = {"fec4a4d": "HostDetectionBlind", "38bdca7f": "HostDetectionBlindSpots"}
+
+
+@pytest.mark.parametrize("state", ["present", "absent"])
+@pytest.mark.parametrize("release", NAMES)
+def test_the_file_of_a_release_is_recognized(release, state, tmp_path, capsys):
+    site = Site(tmp_path)
+    site.dest.write_bytes((RELEASED / release / "alertmanager" / "alertmanager.yml.txt").read_bytes())
+    site.original.write_text("theirs")
+    module = Runner(capsys, "alertmanager_config", dest=str(site.dest), group=GROUP, reload=False, amtool="true")
+    result = module(state=state, receivers={"new": {"type": "webhook", "url": "https://a.example"}}, critical=["new"])
+    assert not result.get("failed"), result
+    assert "hooks.example.com" in result["diff"][0]["before"]
+    assert "private-path" not in module.output
+    kept = site.original if state == "present" else site.dest
+    assert (kept.read_text(), set(site.state())) == ("theirs", {str(site.dest), str(kept)})
+
+
+def test_no_backup_is_overwritten(tmp_path):
+    site = Site(tmp_path)
+    for text in ("first", "second", "third", "second", "first"):
+        site.dest.write_text(text)
+        site.run()
+    backups = {path.name.partition(".orig")[2]: path.read_text() for path in tmp_path.glob("*.orig*")}
+    assert backups == {"": "first", ".1": "second", ".2": "third"}
+    site.remove()
+    assert site.dest.read_text() == "first"
+
+
+def blind_rules(**options):
+    return [rule for name in NAMES.values() for rule in find(customize(**options), name)]
+
+
+def read_installed(release):
+    return (RELEASED / release / "alert_rules" / "host-detection.yml.txt").read_text()
+
+
+@pytest.mark.parametrize("release", NAMES)
+def test_an_upgraded_server_keeps_the_name_of_its_alert(release):
+    assert [rule["alert"] for rule in blind_rules(installed=read_installed(release))] == [NAMES[release]]
+
+
+@pytest.mark.parametrize("name", NAMES.values())
+@pytest.mark.parametrize("release", [*NAMES, None])
+def test_an_override_applies_under_either_name_and_selects_it(release, name):
+    installed = read_installed(release) if release else ""
+    (rule,) = blind_rules(installed=installed, overrides={name: {"threshold": 3}})
+    assert (rule["alert"], rule["expr"][-5:]) == (name, "> (3)")
+    assert blind_rules(installed=installed, overrides={name: {"enabled": False}}) == []
+
+
+def test_overrides_under_both_names_are_refused():
+    with pytest.raises(AnsibleFilterError, match="one alert"):
+        customize(overrides={name: {} for name in NAMES.values()})
+
+
+def test_lasts_sets_the_duration(capsys, monkeypatch):
+    ends = []
+    monkeypatch.setattr(Alertmanager, "post", lambda *arguments: ends.append(arguments[-1]))
+    result = Runner(capsys, "alertmanager_alert")(url="https://a.example", labels={"alertname": "A"}, lasts=7)
+    assert ends == [result["sent"] + 7]
