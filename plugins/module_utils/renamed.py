@@ -84,6 +84,9 @@ RESULTS = {
 }
 """Result keys by module. ``LIST.KEY`` is a key of each item of a list."""
 
+KEPT_RESULTS = (("drill_record", "phase"), ("vault_raft_snapshot_find", "problem"))
+"""Modules and their earlier result keys that have no successor. The module returns the key itself."""
+
 
 def with_earlier_keys(result: Mapping[str, Any], keys: Mapping[str, str]) -> dict[str, Any]:
     """Return a result that also has each value under its earlier key. `keys` is a value of RESULTS."""

@@ -1,9 +1,9 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""List the public API, and compare it with the last release. See docs/reference/versioning.md.
+"""List the public API, and compare it with every release. See docs/reference/versioning.md.
 
-python -m tools.public_api     # at a release: record the current API in tests/public_api.json
+python -m tools.public_api     # at a release: add a record of the current API to tests/public_api/
 """
 
 from __future__ import annotations
@@ -14,41 +14,38 @@ import json
 import re
 import runpy
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any
 
 import yaml
 from ansible.utils.vars import merge_hash
+from ansible_collections.custodes.security_dr.plugins.module_utils import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from lab.situations import read_rules
 from tools.checkout import ROOT, read_galaxy, role_defaults
 
-RELEASED = ROOT / "tests" / "public_api.json"
-SECTIONS = {
-    "added": ("minor_changes", "major_changes", "breaking_changes"),
-    "added as required": ("breaking_changes",),
-    "changed": ("breaking_changes",),
-    "removed": ("removed_features", "breaking_changes"),
-}
-"""Changelog sections that can announce each kind of change."""
+RECORDS = ROOT / "tests" / "public_api"
+PLUGINS = {"module": "modules", "filter": "filter", "lookup": "lookup"}
+WIDER_TYPES = {("int", "float"), ("str", "path"), ("path", "str")}
 
-Api = dict[str, str]
-"""Properties by path, such as ``module/vault_unseal/option/url``: ``type=str``."""
-Entries = Iterator[tuple[str, str]]
+Api = dict[str, dict[str, Any]]
+"""Properties by path, such as ``module/vault_unseal/option/url``: ``{"type": "str"}``."""
+Entries = Iterator[tuple[str, dict[str, Any]]]
 
 
-def _describe(item: Mapping[str, Any], *keys: str) -> str:
-    return " ".join(f"{key}={item[key]}" for key in keys if item.get(key) is not None)
+def _describe(item: Mapping[str, Any], *keys: str) -> dict[str, Any]:
+    return {key: item[key] for key in keys if item.get(key) is not None}
 
 
 def _list_fields(prefix: str, fields: Mapping[str, Any] | None) -> Entries:
     for name, field in (fields or {}).items():
-        path, field = f"{prefix}/{name}", {**field, "required": field.get("required") or None}  # noqa: PLW2901
-        yield path, _describe(field, "type", "elements", "default", "required")
-        yield from ((f"{path}/{kind}/{value}", "") for kind in ("choices", "aliases") for value in field.get(kind, ()))
+        path = f"{prefix}/{name}"
+        plain = {"required": field.get("required") or None, "choices": list(field.get("choices", ())) or None}
+        yield path, _describe({**field, **plain}, "type", "elements", "default", "required", "choices")
+        yield from ((f"{path}/aliases/{alias}", {}) for alias in field.get("aliases", ()))
         yield from _list_fields(path, field.get("suboptions") or field.get("options") or field.get("contains"))
 
 
@@ -68,32 +65,37 @@ def _list_plugin(path: str, file: Path) -> Entries:
     documentation = constants["DOCUMENTATION"]
     for fragment in documentation.get("extends_documentation_fragment", ()):
         documentation = merge_hash(_load_fragment(fragment), documentation)
-    yield path, ""
+    yield path, {}
     yield from _list_fields(f"{path}/option", documentation.get("options"))
-    yield from _list_fields(f"{path}/return", constants["RETURN"])
+    yield from _list_fields(f"{path}/return", constants.get("RETURN"))
 
 
 def _list_roles_and_playbooks() -> Entries:
     for file in ROOT.glob("roles/*/meta/argument_specs.yml"):
-        yield (path := f"role/{file.parts[-3]}"), ""
+        yield (path := f"role/{file.parts[-3]}"), {}
         defaults = role_defaults(file.parts[-3])
         # A default with a template can change its wording and keep its meaning.
         plain = {name: {"default": value} for name, value in defaults.items() if "{{" not in str(value)}
         for spec in yaml.safe_load(file.read_text())["argument_specs"].values():
             options = {name: option | plain.get(name, {}) for name, option in spec["options"].items()}
             yield from _list_fields(f"{path}/variable", options)
+            yield from ((f"variable/{name}", {}) for name in options)
     for file in ROOT.glob("playbooks/*.yml"):
-        yield (path := f"playbook/{file.stem}"), ""
+        yield (path := f"playbook/{file.stem}"), {}
         header, _start, plays = file.read_text().partition("\n- name:")
         for name in re.findall(r"(?<![.\w/])[a-z]+(?:_[a-z0-9]+)+\b(?![./]\w)", header):
             if re.search(rf"(?<![.\w]){name}\b", plays):
-                yield f"{path}/variable/{name}", ""
+                yield f"variable/{name}", {}
+        for tags in re.findall(r"(?m)^ +tags: (.+)", plays):
+            yield from ((f"{path}/tag/{tag}", {}) for tag in re.findall(r"\w+", tags))
 
 
 def _list_schema(path: str, schema: Mapping[str, Any]) -> Entries:
     yield path, _describe(schema, "type", "const", "pattern", "$ref")
-    yield from ((f"{path}/enum/{value}", "") for value in schema.get("enum", ()))
-    yield from ((f"{path}/required/{name}", "required=True") for name in schema.get("required", ()))
+    yield from ((f"{path}/enum/{value}", {}) for value in schema.get("enum", ()))
+    yield from ((f"{path}/required/{name}", {"required": True}) for name in schema.get("required", ()))
+    for layout in schema.get("oneOf", ()):
+        yield from ((f"{path}/required/{name}", {}) for name in layout.get("required", ()))
     children = {**schema.get("properties", {}), **schema.get("$defs", {})}
     children |= dict(enumerate([*schema.get("oneOf", ()), *schema.get("anyOf", ())]))
     children |= {key: schema[key] for key in ("items", "additionalProperties") if isinstance(schema.get(key), dict)}
@@ -107,18 +109,18 @@ def _list_formats() -> Entries:
         yield from _list_schema(f"schema/{file.name.partition('.')[0]}", json.loads(file.read_text()))
     # Other tests compare these two pages with the code.
     for name, labels in re.findall(r"(?m)^\| `(\w+)` \|(.*?)\|", (reference / "metrics.md").read_text()):
-        yield f"metric/{name}", ""
-        yield from ((f"metric/{name}/{label}", "") for label in re.findall(r"`(\w+)`", labels))
+        yield f"metric/{name}", {}
+        yield from ((f"metric/{name}/{label}", {}) for label in re.findall(r"`(\w+)`", labels))
     for cell in re.findall(r"(?m)^\| (`.*?) \|", (reference / "recovery-record.md").read_text()):
-        yield from ((f"recovery-record/{name}", "") for name in re.findall(r"`(\w+)`", cell))
+        yield from ((f"recovery-record/{name}", {}) for name in re.findall(r"`(\w+)`", cell))
 
 
 def _list_command(path: str, parser: argparse.ArgumentParser) -> Entries:
-    yield path, ""
+    yield path, {}
     for action in parser._actions:
         properties = _describe({**vars(action), "required": action.required or None}, "nargs", "default", "required")
         yield from ((f"{path}/{name}", properties) for name in action.option_strings)
-        yield from ((f"{path}/{name}", "") for name in action.choices or ())
+        yield from ((f"{path}/{name}", {}) for name in action.choices or ())
         if isinstance(action, argparse._SubParsersAction):
             for name, subparser in action.choices.items():
                 yield from _list_command(f"{path}/{name}", subparser)
@@ -127,71 +129,149 @@ def _list_command(path: str, parser: argparse.ArgumentParser) -> Entries:
 def read_api() -> Api:
     """Return the public API of the checkout."""
     api = dict([*_list_roles_and_playbooks(), *_list_formats()])
-    api["requires_ansible"] = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())["requires_ansible"]
-    for kind, directory in (("module", "modules"), ("filter", "filter")):
+    api["runtime"] = _describe(yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text()), "requires_ansible")
+    for kind, directory in PLUGINS.items():
         for file in ROOT.glob(f"plugins/{directory}/[!_]*.py"):
             api |= _list_plugin(f"{kind}/{file.stem}", file)
     api |= {f"alert/{rule['alert']}": _describe(rule["labels"], "severity") for rule in read_rules() if "alert" in rule}
-    api |= {f"detection-rule/{name}": f"severity={rule.severity}" for name, rule in RULES.items()}
+    api |= {f"detection-rule/{name}": {"severity": rule.severity} for name, rule in RULES.items()}
     for command in COMMANDS:
         command.add_arguments(parser := argparse.ArgumentParser(add_help=False))
         api |= _list_command(f"command/{command.name}", parser)
     return dict(sorted(api.items()))
 
 
-def read_fragments() -> list[dict[str, list[str]]]:
-    """Return the changelog fragments of the next release."""
-    return [yaml.safe_load(file.read_text()) for file in ROOT.glob("changelogs/fragments/*.y*ml")]
+def _list_tree(api: Api, path: str) -> Api:
+    """Return an item and its children, by the rest of their paths."""
+    return {key[len(path) :]: value for key, value in api.items() if key == path or key.startswith(f"{path}/")}
 
 
-def compare(old: Api, new: Api) -> dict[str, str]:
-    """Return the kind of change, a key of SECTIONS, by path. Omit the children of an added or a removed item."""
-    changes = dict.fromkeys(old.keys() - new.keys(), "removed")
-    changes |= {path: "added as required" if "required=" in new[path] else "added" for path in new.keys() - old.keys()}
-    parents = tuple(f"{path}/" for path in changes)
-    changes |= {path: "changed" for path in old.keys() & new.keys() if old[path] != new[path]}
-    return {path: kind for path, kind in sorted(changes.items()) if not path.startswith(parents)}
+def list_earlier_names(api: Api) -> Iterator[tuple[str, str]]:
+    """Yield each earlier path that meta/runtime.yml or renamed.py provides, and today's path."""
+    tables = {
+        "alert": renamed.ALERTS,
+        "metric": renamed.METRICS,
+        "detection-rule": renamed.DETECTION_RULES,
+        "variable": renamed.VARIABLES,
+    }
+    tables |= {f"{path}/variable": renamed.VARIABLES for path in api if re.fullmatch(r"role/\w+", path)}
+    for parent, table in tables.items():
+        yield from ((f"{parent}/{earlier}", f"{parent}/{today}") for earlier, today in table.items())
+    source = "".join(file.read_text() for file in ROOT.glob("plugins/*/*.py"))
+    for module, table in renamed.RESULTS.items():
+        if f'RESULTS["{module}"]' in source:
+            for earlier, today in table.items():
+                path = f"module/{module}/return/{earlier.replace('.', '/')}"
+                yield path, f"{path.rpartition('/')[0]}/{today}"
+    # Redirects come last, so that an earlier module has the earlier results of its successor.
+    routing = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text()).get("plugin_routing", {})
+    for kind, directory in PLUGINS.items():
+        for name, route in routing.get(directory, {}).items():
+            if "redirect" in route:
+                yield f"{kind}/{name}", f"{kind}/{route['redirect'].rpartition('.')[2]}"
 
 
-def list_unannounced(old: Api, new: Api, fragments: list[dict[str, list[str]]]) -> list[str]:
-    """Return a message for each change that no changelog fragment names in a suitable section."""
-    messages = []
-    for path, kind in compare(old, new).items():
-        name = f"``{path.rpartition('/')[2]}``"
-        if not any(name in str(fragment.get(section)) for fragment in fragments for section in SECTIONS[kind]):
-            detail = f" from '{old[path]}' to '{new[path]}'" if kind == "changed" else ""
-            messages.append(
-                f"{path} was {kind}{detail}. If you intend this, write {name} under {SECTIONS[kind][0]} in a "
-                "changelog fragment. See docs/reference/versioning.md."
-            )
-    return messages
+def add_earlier_names(api: Api, names: Iterable[tuple[str, str]]) -> Api:
+    """Return the API with each item also under its aliases and its earlier paths."""
+    aliases = [path.split("/aliases/") for path in api if "/aliases/" in path]
+    # Children come first, so that the copy of their parent has their aliases too.
+    aliases.sort(key=lambda alias: -alias[0].count("/"))
+    provided = dict(api)
+    for earlier, today in [*((f"{path.rpartition('/')[0]}/{name}", path) for path, name in aliases), *names]:
+        provided = {earlier + rest: value for rest, value in _list_tree(provided, today).items()} | provided
+    return provided
 
 
-def find_lowest_version(released: str, changes: Mapping[str, str]) -> tuple[int, ...]:
-    """Return the lowest version that semantic versioning allows for these changes."""
-    major, minor, patch = map(int, released.split("."))
-    if set(changes.values()) - {"added"}:
-        return major + 1, 0, 0
-    return (major, minor + 1, 0) if changes else (major, minor, patch)
+def _is_compatible(path: str, key: str, before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
+    old, new = before.get(key), after.get(key)
+    if key == "default":
+        # The default of a role variable is unknown if it is a template.
+        return old == new or bool(before.get("required")) or (path.startswith("role/") and None in (old, new))
+    if key == "required":
+        return not new
+    if key == "choices":
+        return not new or (bool(old) and all(value in new for value in old))
+    if key in ("type", "elements") and old and "/return/" not in path:
+        return new in (old, "raw", None) or (old, new) in WIDER_TYPES
+    return old in (None, new) or (new is None and "/return/" in path)
+
+
+def list_breaks(old: Api, provided: Api, releases: Iterable[Api] = ()) -> list[str]:
+    """Return a message for each change that breaks a program.
+
+    Args:
+        old: the API of one release.
+        provided: today's API with its earlier names. All names of an item have the same object as their value.
+        releases: the APIs of all releases. If their defaults differ, today's default is one of them, or computed.
+    """
+    defaults: dict[int, list[Any]] = {}
+    for api in releases:
+        for path in api.keys() & provided.keys():
+            defaults.setdefault(id(provided[path]), []).append(api[path].get("default"))
+    missing = old.keys() - provided.keys()
+    breaks = [f"{path} is missing" for path in missing if not any(path.startswith(f"{other}/") for other in missing)]
+    for path in old.keys() & provided.keys():
+        for key in old[path].keys() | provided[path].keys():
+            before, after = old[path].get(key), provided[path].get(key)
+            released = defaults.get(id(provided[path]), []) if key == "default" else []
+            if before == after or (any(value != before for value in released) and after in (*released, None)):
+                continue
+            if not _is_compatible(path, key, old[path], provided[path]):
+                breaks.append(f"{path}: {key} changed from {before!r} to {after!r}")
+    known = {id(provided[path]) for path in old.keys() & provided.keys()}
+    for path, item in provided.items():
+        owner = re.sub(r"(/option|/variable|/required)?/[^/]+$", "", path)
+        if item.get("required") and id(item) not in known and owner in old:
+            breaks.append(f"{path} is new and required")
+    return sorted(breaks)
+
+
+def read_releases() -> dict[str, Any]:
+    """Return the version and the API of each release, by the name of its record."""
+    return {file.stem: json.loads(file.read_text()) for file in sorted(RECORDS.glob("*.json"))}
+
+
+def compare_with_releases(api: Api) -> dict[str, list[str]]:
+    """Return the breaking changes by the name of the release."""
+    kept: Api = {f"module/{module}/return/{key}": {} for module, key in renamed.KEPT_RESULTS}
+    provided = add_earlier_names(api | kept, list_earlier_names(api))
+    apis = {name: release["api"] for name, release in read_releases().items()}
+    return {name: list_breaks(old, provided, apis.values()) for name, old in apis.items()}
+
+
+def write_record(name: str, version: str, api: Api) -> None:
+    """Write the record of a release, with one line for each item."""
+    lines = ",\n".join(f"{json.dumps(path)}: {json.dumps(item)}" for path, item in api.items())
+    (RECORDS / f"{name}.json").write_text(f'{{"version": "{version}", "api": {{\n{lines}\n}}}}\n')
+
+
+def _parse_version(version: str) -> tuple[int, ...]:
+    return tuple(map(int, version.split(".")))
+
+
+def find_lowest_version(released: str, old: Api, api: Api) -> tuple[int, ...]:
+    """Return the lowest version that semantic versioning allows for the release after `released`."""
+    major, minor, patch = _parse_version(released)
+    return (major, minor + 1, 0) if api.keys() - old.keys() else (major, minor, patch + 1)
 
 
 def main() -> None:
-    """Record the API, unless a change is not in the changelog, or the version in galaxy.yml is too low."""
-    version, api = read_galaxy()["version"], read_api()
+    """Add a record, unless the API breaks that of a release, or the version in galaxy.yml is too low."""
+    version, api, releases = read_galaxy()["version"], read_api(), read_releases()
     if not re.fullmatch(r"\d+\.\d+\.\d+", version):
         sys.exit(f"Cannot release {version}: the version must be MAJOR.MINOR.PATCH.")
-    if RELEASED.exists():
-        released = json.loads(RELEASED.read_text())
-        changes, fragments = compare(released["api"], api), read_fragments()
-        if messages := list_unannounced(released["api"], api, fragments):
-            sys.exit("\n".join(messages))
-        changes |= {name: "in a fragment" for fragment in fragments for name in SECTIONS["removed"] if name in fragment}
-        lowest = find_lowest_version(released["version"], changes)
-        if tuple(map(int, version.split("."))) < lowest:
-            needed = ".".join(map(str, lowest))
-            sys.exit(f"Cannot release {version}: these changes need {needed}.\n{yaml.safe_dump(changes)}")
-    RELEASED.write_text(json.dumps({"version": version, "api": api}, indent=0) + "\n")
-    print(f"recorded {len(api)} public names of {version} in {RELEASED.relative_to(ROOT)}")
+    for name, breaks in compare_with_releases(api).items():
+        if breaks:
+            sys.exit(
+                "\n".join([f"Cannot release {version}: it breaks programs that were written for {name}.", *breaks])
+            )
+    if releases.get(version, {}).get("api") == api:
+        return
+    last = max(releases.values(), key=lambda release: _parse_version(release["version"]))
+    if _parse_version(version) < (lowest := find_lowest_version(last["version"], last["api"], api)):
+        sys.exit(f"Cannot release {version}: the version must be at least {'.'.join(map(str, lowest))}.")
+    write_record(version, version, api)
+    print(f"recorded {len(api)} public names of {version} in {RECORDS}")
 
 
 if __name__ == "__main__":

@@ -1,41 +1,81 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test that each change of the public API since the last release is in the changelog."""
+"""Test that the public API of every release still works."""
 
 from __future__ import annotations
 
-import json
-
 import pytest
+from tools import public_api
 from tools.checkout import read_galaxy
-from tools.public_api import RELEASED, compare, find_lowest_version, list_unannounced, read_api, read_fragments
+from tools.public_api import add_earlier_names, compare_with_releases, list_breaks, read_api, read_releases
 
-OLD = {"module/a": "", "module/a/option/url": "type=str"}
+URL, KEY, ADDRESS = (f"module/a/option/{name}" for name in ("url", "key", "address"))
+OPTION = {"type": "str", "default": "x", "choices": ["x", "y"]}
+OLD = {"module/a": {}, URL: OPTION}
 
 
 @pytest.mark.slow
-def test_changes_since_the_last_release_are_announced() -> None:
-    released = json.loads(RELEASED.read_text())
-    assert released["version"] == read_galaxy()["version"], "run `make release`"
-    messages = list_unannounced(released["api"], read_api(), read_fragments())
+def test_the_api_of_every_release_is_provided():
+    releases = read_releases()
+    assert releases.keys() >= {"fec4a4d", "38bdca7f"}
+    assert read_galaxy()["version"] in {release["version"] for release in releases.values()}, "run `make release`"
+    messages = [f"{name}: {text}" for name, breaks in compare_with_releases(read_api()).items() for text in breaks]
     assert not messages, "\n".join(messages)
 
 
 @pytest.mark.parametrize(
-    ("new", "name", "section", "wrong_section", "version"),
+    ("new", "broken"),
     [
-        ({}, "a", "removed_features", "minor_changes", (2, 0, 0)),
-        ({"module/a": ""}, "url", "removed_features", "deprecated_features", (2, 0, 0)),
-        (OLD | {"module/a/option/url": "type=list"}, "url", "breaking_changes", "minor_changes", (2, 0, 0)),
-        (OLD | {"module/a/option/key": "required=True"}, "key", "breaking_changes", "minor_changes", (2, 0, 0)),
-        (OLD | {"module/a/option/key": "type=str"}, "key", "minor_changes", "bugfixes", (1, 3, 0)),
-        (OLD | {"module/b": "", "module/b/option/key": "required=True"}, "b", "minor_changes", "trivial", (1, 3, 0)),
+        ({}, ["module/a"]),
+        ({"module/a": {}}, [URL]),
+        (OLD | {URL: OPTION | {"type": "list"}}, [URL]),
+        (OLD | {URL: OPTION | {"default": "y"}}, [URL]),
+        (OLD | {URL: OPTION | {"default": None}}, [URL]),
+        (OLD | {URL: OPTION | {"choices": ["x"]}}, [URL]),
+        (OLD | {URL: OPTION | {"required": True}}, [URL]),
+        (OLD | {KEY: {"required": True}}, [KEY]),
+        ({"module/a": {}, ADDRESS: OPTION | {"type": "int"}, f"{ADDRESS}/aliases/url": {}}, [URL]),
+        ({"module/a": {}, ADDRESS: OPTION, f"{ADDRESS}/aliases/url": {}}, []),
+        ({"module/b": {}, "module/b/option/url": OPTION}, []),
+        (OLD | {URL: OPTION | {"type": "raw", "choices": ["x", "y", "z"]}}, []),
+        (OLD | {KEY: {}, f"{KEY}/inner": {"required": True}}, []),
+        (OLD | {"module/c": {}, "module/c/option/key": {"required": True}}, []),
     ],
 )
-def test_change_needs_its_section_and_version(
-    new: dict[str, str], name: str, section: str, wrong_section: str, version: tuple[int, ...]
-) -> None:
-    assert list_unannounced(OLD, new, [{section: [f"``{name}``"]}]) == []
-    assert len(list_unannounced(OLD, new, [{wrong_section: [f"``{name}``"], section: ["``other``"]}])) == 1
-    assert find_lowest_version("1.2.3", compare(OLD, new)) == version
+def test_only_incompatible_changes_are_reported(new, broken):
+    breaks = list_breaks(OLD, add_earlier_names(new, [("module/a", "module/b")]), [OLD])
+    assert [text.split()[0].rstrip(":") for text in breaks] == broken
+
+
+def test_a_required_option_with_an_alias_is_not_new():
+    new = {"module/a": {}, ADDRESS: {"required": True}, f"{ADDRESS}/aliases/url": {}}
+    assert list_breaks({"module/a": {}, URL: {"required": True}}, add_earlier_names(new, [])) == []
+
+
+def test_a_default_on_which_releases_differ_is_one_of_theirs_or_computed():
+    second, computed, third = (OLD | {URL: OPTION | {"default": value}} for value in ("y", None, "z"))
+    assert [len(list_breaks(OLD, api, [OLD, second])) for api in (OLD, second, computed, third)] == [0, 0, 0, 1]
+
+
+@pytest.mark.parametrize(
+    ("api", "version", "accepted"),
+    [
+        (OLD, "1.2.4", True),
+        (OLD | {KEY: {}}, "1.2.4", False),
+        (OLD | {KEY: {}}, "1.3.0", True),
+        ({"module/a": {}}, "2.0.0", False),
+    ],
+)
+def test_a_release_adds_a_record(api, version, accepted, tmp_path, monkeypatch):
+    monkeypatch.setattr(public_api, "RECORDS", tmp_path)
+    monkeypatch.setattr(public_api, "read_api", lambda: api)
+    monkeypatch.setattr(public_api, "read_galaxy", lambda: {"version": version})
+    public_api.write_record("first", "1.2.3", OLD)
+    if accepted:
+        public_api.main()
+    else:
+        with pytest.raises(SystemExit, match="Cannot release"):
+            public_api.main()
+    records = {name: release["api"] for name, release in read_releases().items()}
+    assert records == {"first": OLD} | ({version: api} if accepted else {})
