@@ -14,7 +14,6 @@ import os
 import re
 import subprocess
 import sys
-from datetime import UTC, datetime
 from pathlib import Path
 
 from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, binary, identify
@@ -70,9 +69,9 @@ def main(names: list[str]) -> int:
         print(f"Unknown name. Use: {' '.join(known)}. The name custom needs VAULT_BIN.", file=sys.stderr)
         return 2
     rows = [run_row(name, custom_binary) for name in names or known]
-    print("\n| tested | date | result |\n| --- | --- | --- |")
+    print("\n| tested | result |\n| --- | --- |")
     for title, passed, details in rows:
-        print(f"| {title} | {datetime.now(UTC):%Y-%m-%d} | {'' if passed else '**FAILED**: '}{details} |")
+        print(f"| {title} | {'' if passed else '**FAILED**: '}{details} |")
     return 0 if all(passed for _title, passed, _details in rows) else 1
 
 

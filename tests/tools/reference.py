@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import THRESHOLD
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import privileges
@@ -33,6 +34,7 @@ DETECTION = ROOT / "docs" / "guides" / "host-detection.md"
 COVERAGE = ROOT / "docs" / "reference" / "host-detection-coverage.md"
 ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
+UPGRADING = ROOT / "docs" / "reference" / "upgrading.md"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 MARKUP = re.compile(r"\b[CVOBIM]\(((?:[^()]|\([^()]*\))*)\)")
 
@@ -158,10 +160,27 @@ def thresholds() -> str:
     return "\n".join(rows) + "\n"
 
 
+def earlier_names() -> str:
+    """Return the table of the names of earlier releases."""
+    kinds = {
+        "variable": renamed.VARIABLES,
+        "tag and drill part": renamed.DRILL_PARTS,
+        "key in the agent's configuration": renamed.AGENT_SETTINGS,
+        "metric": renamed.METRICS,
+        "evidence of a finding": renamed.EVIDENCE,
+        "step detail in a recovery record": renamed.STEP_DETAILS,
+        **{f"output of `custodes {name} --json`": keys for name, keys in renamed.REPORTS.items()},
+        **{f"result of `{name}`": keys for name, keys in renamed.RESULTS.items()},
+    }
+    rows = [f"| {kind} | `{old}` | `{new}` |\n" for kind, names in kinds.items() for old, new in names.items()]
+    return "| kind | earlier | today |\n| --- | --- | --- |\n" + "".join(rows)
+
+
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
     generators = {
-        table.__name__: table for table in (modules, roles, rules, places, coverage, alerts, runbooks, thresholds)
+        table.__name__: table
+        for table in (modules, roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names)
     }
     generators["options"] = lambda: options(path.parent.name)
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
@@ -175,6 +194,7 @@ def main(arguments: list[str]) -> int:
         COVERAGE,
         ALERTS,
         RUNBOOKS,
+        UPGRADING,
         *(path / "README.md" for path in sorted((ROOT / "roles").iterdir())),
     ]
     outdated = [path for path in files if path.read_text() != regenerate(path)]

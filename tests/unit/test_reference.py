@@ -12,6 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.canary import
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import metrics as recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import METRICS
 from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test import job as restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import metrics as snapshot
 from lab.situations import read_rules
@@ -44,7 +45,7 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
     )
     recorded_names = [rule["record"] for rule in read_rules() if "record" in rule]
     documented_names = re.findall(r"^\| `([\w:]+)` \|", (REFERENCE / "metrics.md").read_text(), re.MULTILINE)
-    assert sorted(documented_names) == sorted([*re.findall(r"# TYPE (\w+)", exposition), *recorded_names])
+    assert sorted([*documented_names, *METRICS]) == sorted([*re.findall(r"# TYPE (\w+)", exposition), *recorded_names])
 
 
 def test_documented_playbooks_match_the_playbook_files() -> None:
