@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from ansible.plugins.action import ActionBase
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
 
 SPEC: dict[str, dict[str, Any]] = {
     "directory": {"type": "path", "required": True},

@@ -103,9 +103,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.earl
     choose_names,
     rename_alerts,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import apply_overrides
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rules import select
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 
 
 def monitoring_rules(

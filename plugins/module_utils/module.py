@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
 
-from .errors import CustodesError
+from .base.errors import CustodesError
 from .options import empty_items, empty_options, find_yaml_mistakes
 from .redaction import Redactor, describe_options, list_values, mask_values
 from .renamed import with_earlier_keys

@@ -193,7 +193,7 @@ from collections.abc import Sequence
 from functools import partial
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_setup import configure
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 

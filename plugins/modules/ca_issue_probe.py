@@ -137,13 +137,13 @@ anchors:
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import (
     CRYPTOGRAPHY_IMPORT_ERROR,
     create_csr,
     describe_certificate,
     parse_certificate,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.providers import open_authority
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES

@@ -91,7 +91,7 @@ from typing import Any
 from urllib.error import HTTPError
 
 from ansible.module_utils.urls import open_url
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.deadline import (
     SlowResponseError,
     finish_in_time,

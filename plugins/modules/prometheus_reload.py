@@ -118,7 +118,6 @@ import os
 import time
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import (
     Http,
     Prometheus,
@@ -126,6 +125,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prom
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import Reload, get_latest_mtime
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rule_files import read_rules
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 
 SPEC = {

@@ -86,8 +86,9 @@ import os
 from pathlib import Path
 from typing import Any, Optional
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import service_paths
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError, new_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.paths import (
     discard_tree,

@@ -58,9 +58,9 @@ file_path:
   sample: /var/log/vault/audit.log
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.audit import enable_file, file_device
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultConfigError
 
 
 def main() -> None:

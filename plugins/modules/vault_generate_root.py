@@ -80,10 +80,10 @@ token:
   sample: ""
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import (
     generate_root,
     is_allowed,

@@ -165,8 +165,8 @@ seal_type:
 
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.nodes import Node
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.preflight import NOTHING, plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS, deprecated_aliases

@@ -153,7 +153,11 @@ from functools import partial
 from pathlib import Path
 from typing import Optional
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    FileError,
+    VaultMissedRestoreError,
+    VaultUnreachableError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import (
     check_audit_stanzas,
@@ -165,10 +169,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.rest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.verified_upload import before_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for, wait_for_peers
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
-    VaultMissedRestoreError,
-    VaultUnreachableError,
-)
 
 
 def main() -> None:

@@ -80,6 +80,7 @@ problem:
 import time
 from contextlib import suppress
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultUnreachableError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import (
     STOPPING_RISKS,
@@ -89,7 +90,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risk
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.schema import sanitize
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultUnreachableError
 
 
 def _read_clocks(module: SecurityDrModule) -> dict[str, int]:

@@ -114,14 +114,14 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, replace
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.consistency import find_stale_nodes
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     VaultAuthError,
     VaultConfigError,
     VaultError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.consistency import find_stale_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 
 UNREADABLE_RETRY_SECONDS = 10.0

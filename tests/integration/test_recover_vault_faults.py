@@ -15,10 +15,10 @@ from pathlib import Path
 
 import pytest
 import requests
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultMissedRestoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for as wait_until
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultMissedRestoreError
 from integration.run_ansible import Ansible
 from lab import Lab, LabError
 from lab.pki import write_private

@@ -20,12 +20,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError, VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.restored.errors import RestoredNodeError
 from ansible_collections.custodes.security_dr.plugins.module_utils.restored.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import diff, manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultError
 from integration.run_ansible import Ansible
 from lab import Lab, archives
 from lab.pki import write_private

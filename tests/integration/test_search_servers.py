@@ -14,9 +14,9 @@ from typing import Any
 from unittest import mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import index as log_index
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import new_marker
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from integration.run_ansible import Ansible, task

@@ -18,8 +18,8 @@ from urllib.parse import quote
 import hvac
 import pytest
 from ansible.parsing.vault import VaultLib, VaultSecret
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SecretsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.secrets import compare, objects, write_back
-from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.errors import SecretsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from integration.run_ansible import Ansible

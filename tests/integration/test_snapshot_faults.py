@@ -15,16 +15,16 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive, download, manifest, restore
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    FileError,
     SnapshotCorruptError,
     SnapshotError,
     SnapshotMismatchError,
+    VaultUnreachableError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive, download, manifest, restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultUnreachableError
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.processes import wait_for

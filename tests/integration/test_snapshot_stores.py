@@ -18,8 +18,7 @@ from datetime import datetime, timedelta, timezone
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import RefusedError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store

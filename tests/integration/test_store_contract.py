@@ -16,14 +16,14 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store, unlock_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    CustodesError,
     ManifestError,
+    RecoveryError,
     RefusedError,
     StoreError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store, unlock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import OPTIONS

@@ -14,7 +14,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import parse_roots, split_bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.system_store import SystemStore

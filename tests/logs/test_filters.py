@@ -11,8 +11,8 @@ import socket
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import marker, redact
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors import LogsError
 from lab.local_pipeline import LocalPipeline, send
 from lab.pki import Authority
 from lab.processes import free_port, wait_for

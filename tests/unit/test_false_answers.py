@@ -19,19 +19,21 @@ import urllib3
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    AlertingError,
+    CaError,
+    StoreError,
+    VaultError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.kubernetes_api import KubernetesApi
 from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes.kubectl import PortForward
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import PRIMARY, SECONDARY, metrics_ready
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import unseal
 from unit.modules.runner import Runner
 from unit.test_hostile_responses import answer

@@ -16,20 +16,23 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_delivery import DeliveryTest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http, Prometheus
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    AlertingError,
+    CaError,
+    LogsError,
+    StoreError,
+    VaultApiError,
+    VaultConfigError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors import LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_listing import list_pages
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultApiError, VaultConfigError
 from OpenSSL import SSL
 from unit.test_hostile_servers import MIB, open_bucket, serve
 from unit.vault.fake import FakeVault

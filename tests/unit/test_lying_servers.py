@@ -17,7 +17,7 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import AlertmanagerServer
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.certificate import loopback_certificate
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import deadline
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import transport

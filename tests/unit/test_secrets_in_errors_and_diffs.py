@@ -17,11 +17,16 @@ from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.filter.resolved import resolved
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    AlertingError,
+    ConfigError,
+    CustodesError,
+    StoreError,
+    VaultError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import mask_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.options import find_yaml_mistakes, list_unknown
 from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import (
     Redactor,
@@ -30,11 +35,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.redaction imp
     hide_url,
     looks_like_token,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import Bucket, make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import _find_aws_credentials
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import from_response
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import format_errors
 from requests import Response

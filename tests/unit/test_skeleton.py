@@ -145,7 +145,7 @@ def test_module_utils_have_no_circular_or_upward_imports() -> None:
             target.partition(".")[0] for target in imported_names if target.partition(".")[0] != package
         )
     assert "host" in packages["detection"]
-    assert packages["host"] == {"errors", "renamed"}
+    assert packages["host"] == {"base", "renamed"}
     for graph in (files, packages):
         graphlib.TopologicalSorter(graph).prepare()
 

@@ -18,9 +18,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts, prometheus
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca import certificates, spire, step_ca
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import (
     DataError,
     load_json,

@@ -13,7 +13,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NoReturn, Optional, TextIO
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from .canary import Canary
 from .dead_letters import DeadLetters
 from .detect import Detect

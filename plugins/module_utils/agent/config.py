@@ -12,9 +12,9 @@ import stat
 from collections.abc import Mapping
 from typing import Any, Optional
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError, FileError
 from ..host.directories import open_directory
-from ..host.files import RENAME_ADVICE, FileError, explain, read_json, read_secret
+from ..host.files import RENAME_ADVICE, explain, read_json, read_secret
 
 CREDENTIAL_SUFFIX = "_credential"
 SECRET_OPTIONS = frozenset(

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
-from ..errors import ConfigError, CustodesError
+from ..base.errors import ConfigError, CustodesError
 from .config import read_config
 
 if TYPE_CHECKING:

@@ -13,12 +13,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from ..host.files import FileError, explain, is_refusal, new_file, read_own_json
+from ..base.errors import FileError, ServiceError
+from ..host.files import explain, is_refusal, new_file, read_own_json
 from ..host.paths import is_masked, open_for_reading
 from ..redaction import find_inline_secrets
 from . import zipapp
 from .config import CREDENTIAL_SUFFIX, SECRET_OPTIONS
-from .errors import ServiceError
 
 CONFIG_DIRECTORY, UNITS_DIRECTORY = "/etc/custodes", "/etc/systemd/system"
 MASK = "(hidden)"

@@ -15,8 +15,8 @@ from contextlib import suppress
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
-from ..errors import ConfigError, CustodesError
-from ..host.files import FileError, new_file, read_regular
+from ..base.errors import ConfigError, CustodesError, FileError
+from ..host.files import new_file, read_regular
 from ..host.untrusted import MAX_BYTES
 from ..renamed import REPORTS, with_earlier_keys
 from .client import SOCKET_VARIABLE

@@ -9,7 +9,7 @@ import os
 import sys
 from collections.abc import Sequence
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from .snapshot import Snapshot
 
 

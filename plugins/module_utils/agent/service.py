@@ -19,6 +19,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
+from ..base.errors import ServiceError
 from ..host.files import explain, new_file
 from ..host.paths import (
     discard_tree,
@@ -43,7 +44,6 @@ from .desired_state import (
     credential_path,
     find_unused_credentials,
 )
-from .errors import ServiceError
 from .zipapp import parse_interpreter
 
 CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]

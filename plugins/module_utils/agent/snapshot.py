@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
-from ..errors import ConfigError, CustodesError
+from ..base.errors import ConfigError, CustodesError
 from ..renamed import RESULTS, with_earlier_keys
 from ..text import escape_line
 from .config import read_config, switch_to_directory_owner

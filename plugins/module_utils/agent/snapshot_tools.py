@@ -13,7 +13,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional, TextIO
 
-from ..errors import ConfigError, CustodesError
+from ..base.errors import ConfigError, CustodesError
 from ..host.files import explain, read_secret
 from ..host.paths import discard_tree, make_directory, make_temporary_directory
 from ..snapshot import diff

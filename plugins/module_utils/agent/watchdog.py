@@ -9,7 +9,7 @@ import json
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
-from ..errors import ConfigError, CustodesError
+from ..base.errors import ConfigError, CustodesError
 from ..renamed import REPORTS, with_earlier_keys
 from ..text import escape_line
 from .config import read_config

@@ -24,7 +24,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import Optional
 
-from ..host.files import FileError, explain, new_file
+from ..base.errors import FileError
+from ..host.files import explain, new_file
 from ..host.paths import open_for_reading
 from ..host.untrusted import load_json
 

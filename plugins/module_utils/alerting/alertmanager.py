@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..base.errors import AlertingError
 from ..options import list_unknown
 from ..redaction import looks_like_token
 from .alertmanager_own import (
@@ -27,7 +28,6 @@ from .alertmanager_own import (
     resolve_own_config,
 )
 from .earlier_names import match_both_names
-from .errors import AlertingError
 
 NULL_RECEIVER = "null"
 JSM = "https://api.atlassian.com/jsm/ops/integration/"

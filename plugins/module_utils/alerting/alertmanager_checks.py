@@ -12,9 +12,9 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Optional
 
+from ..base.errors import AlertingError
 from .alertmanager_files import PUBLIC_OPTION, PUBLIC_SECTIONS
 from .alertmanager_own import list_integrations
-from .errors import AlertingError
 
 # These patterns match the end of a path such as receivers.slack_configs.api_url.
 _MASKED_OPTION = (

@@ -20,10 +20,10 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 from urllib.parse import quote
 
+from ..base.errors import AlertingError
 from ..host.untrusted import DataError, check_types, check_value_count, load_json
 from .alertmanager_own import HEARTBEAT_ALERTS, TEST_LABEL, TEST_SECONDS, encode_receiver
 from .alerts import Alertmanager, Receiver, Send, wait_for
-from .errors import AlertingError
 
 ALERT_NAME = "DeliveryTest"
 ALERT_SECONDS = 900

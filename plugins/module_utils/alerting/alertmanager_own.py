@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 from urllib.parse import quote
 
-from .errors import AlertingError
+from ..base.errors import AlertingError
 
 ADDED_IN = {"msteams": 26, "msteamsv2": 28, "jira": 28, "rocketchat": 28, "incidentio": 29, "mattermost": 30}
 """The minor version that added each receiver type. Alertmanager 0.25 has all other types."""

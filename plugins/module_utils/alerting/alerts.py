@@ -16,9 +16,9 @@ from datetime import datetime, timezone
 from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
+from ..base.errors import AlertingError
 from ..host.untrusted import DataError, check_types, check_value_count, load_json
 from ..schema import sanitize
-from .errors import AlertingError
 from .prometheus import Response
 
 Send = Callable[..., Response]

@@ -10,7 +10,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from .errors import AlertingError
+from ..base.errors import AlertingError
 from .prometheus import parse_duration
 from .rules import check_labels, reject_unknown
 

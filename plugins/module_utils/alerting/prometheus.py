@@ -17,11 +17,11 @@ from http.client import HTTPException
 from typing import Any
 from urllib.parse import urlencode
 
+from ..base.errors import AlertingError
 from ..host.ca_file import create_tls_context
 from ..host.deadline import finish_in_time
 from ..host.untrusted import DataError, load_json, parse_timestamp, read_response
 from ..redaction import HIDDEN, hide_url
-from .errors import AlertingError
 
 Response = tuple[int, str]
 """An HTTP status and a body."""

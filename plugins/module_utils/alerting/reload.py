@@ -10,7 +10,7 @@ import os
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from .errors import AlertingError
+from ..base.errors import AlertingError
 from .prometheus import ConfigStatus
 from .rule_files import Comparison, RulesByPath
 

@@ -16,10 +16,9 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Optional
 
+from ..base.errors import AlertingError, FileError
 from ..host import service_paths
-from ..host.files import FileError
 from ..host.untrusted import MAX_BYTES
-from .errors import AlertingError
 from .prometheus import Rule, parse_duration
 
 try:

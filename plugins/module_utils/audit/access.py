@@ -14,7 +14,7 @@ import shlex
 from collections.abc import Iterator
 from typing import Any, NamedTuple, Optional
 
-from ..vault.errors import VaultApiError, VaultPermissionError
+from ..base.errors import VaultApiError, VaultPermissionError
 from .cluster import RestoredCluster
 from .entries import get_object
 

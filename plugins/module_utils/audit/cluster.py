@@ -11,11 +11,11 @@ from dataclasses import replace
 from itertools import islice
 from typing import Any, NamedTuple, Optional
 
+from ..base.errors import VaultApiError, VaultConfigError, VaultPermissionError
 from ..secrets.objects import Cluster
 from ..vault.audit import MARKER
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name
-from ..vault.errors import VaultApiError, VaultConfigError, VaultPermissionError
 from ..vault.health import read_health
 from ..vault.products import OPENBAO
 from .entries import digest, get_digest

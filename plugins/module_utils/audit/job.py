@@ -17,9 +17,9 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any, Optional
 
-from ..errors import CustodesError
-from ..host.files import FileError, append_line, new_file, read_own_json, write_json
-from ..host.formats import NewerFormatError, check_format
+from ..base.errors import AuditError, CustodesError, FileError, NewerFormatError
+from ..host.files import append_line, new_file, read_own_json, write_json
+from ..host.formats import check_format
 from ..host.untrusted import DataError, check_types
 from ..recovery.formats import read_record
 from ..snapshot.manifest import known_dependencies, taken_by
@@ -29,7 +29,6 @@ from . import access, summary
 from .changes import Timeline, Trust, write_changes
 from .cluster import REFUSED, RestoredCluster
 from .entries import parse_exact_time
-from .errors import AuditError
 from .scan import Scan, Window, describe_coverage, format_exact_time
 from .sources import DAY, build_sources
 from .spool import Spool

@@ -17,10 +17,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from typing import Any, Optional
 
-from ..errors import CustodesError
+from ..base.errors import CaError, CustodesError
 from ..host.untrusted import parse_timestamp
 from ..tls.chain import Bundle, parse_certificates, verify_chain
-from .errors import CaError
 from .kubernetes_api import KubernetesApi, KubernetesError, build_path, get_condition, get_field
 
 _GROUP = "cert-manager.io"

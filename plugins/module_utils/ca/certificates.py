@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any, Optional
 
-from .errors import CaError
+from ..base.errors import CaError
 
 try:
     from cryptography import x509

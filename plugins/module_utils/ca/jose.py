@@ -14,8 +14,8 @@ import json
 from collections.abc import Mapping
 from typing import Any, Optional
 
+from ..base.errors import CaError
 from ..host.untrusted import load_json
-from .errors import CaError
 
 try:
     from cryptography.exceptions import InvalidTag

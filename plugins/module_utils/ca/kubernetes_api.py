@@ -18,10 +18,10 @@ from http.client import HTTPException
 from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
+from ..base.errors import CaError
 from ..host.deadline import finish_in_time
 from ..host.untrusted import DataError, check_encoding, estimate_memory, join_chunks, limit_chunks, load_json
 from ..redaction import HIDDEN
-from .errors import CaError
 
 try:
     import urllib3

@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from typing import Any, Protocol
 
-from .errors import CaError
+from ..base.errors import CaError
 
 
 class Module(Protocol):

@@ -17,9 +17,9 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
+from ..base.errors import CaError
 from ..host.deadline import disconnect_after
 from .certificates import CRYPTOGRAPHY_IMPORT_ERROR, is_signed_by, read_extension, to_pem
-from .errors import CaError
 
 if CRYPTOGRAPHY_IMPORT_ERROR is None:
     from cryptography import x509

@@ -15,10 +15,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Optional
 
-from ..tls.errors import TlsError
+from ..base.errors import CaError, TlsError
 from ..tls.roots import Root, reject_expired
 from ..tls.store_files import parse_replaceable, reject_unlisted
-from .errors import CaError
 from .kubernetes_api import InvalidResponseError, KubernetesApi, KubernetesError, build_path, get_condition, get_field
 
 _TRUST_MANAGER = "trust.cert-manager.io/v1alpha1"

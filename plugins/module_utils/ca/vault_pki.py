@@ -17,11 +17,10 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Optional
 
+from ..base.errors import CaError, VaultApiError
 from ..host.untrusted import DataError, check_types
-from ..vault.errors import VaultApiError
 from .authority import NewRoot
 from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, total_lifetime
-from .errors import CaError
 
 ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
 """Key types of a root and their sizes in bits, chosen for a lifetime of years."""

@@ -14,14 +14,21 @@ from datetime import datetime, timezone
 from typing import Any, Optional
 
 from ..audit.delivery import check_delivery
-from ..errors import ConfigError, CustodesError
+from ..base.errors import (
+    ConfigError,
+    CustodesError,
+    FileError,
+    VaultApiError,
+    VaultRateLimitError,
+    VaultSealedError,
+    VaultUnreachableError,
+)
 from ..host import textfile
 from ..host.deadline import run_within
-from ..host.files import FileError, read_own_json, write_json
+from ..host.files import read_own_json, write_json
 from ..host.untrusted import DataError
 from ..notify import heartbeat
 from ..vault.client import VaultClient
-from ..vault.errors import VaultApiError, VaultRateLimitError, VaultSealedError, VaultUnreachableError
 from .settings import Settings
 from .steps import Steps
 

@@ -12,7 +12,7 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..audit.sources import Source, build_sources
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from ..notify import heartbeat
 from ..vault import auth
 from ..vault.audit import CANARY

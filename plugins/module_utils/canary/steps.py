@@ -10,12 +10,11 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, Optional
 
-from ..errors import CustodesError
+from ..base.errors import CustodesError, VaultApiError
 from ..host.untrusted import check_types
 from ..vault import auth
 from ..vault.audit import CANARY, MARKER, MARKER_FIELD
 from ..vault.client import VaultClient
-from ..vault.errors import VaultApiError
 from .settings import Settings
 
 _BATCH_PREFIXES = ("hvb.", "b.")

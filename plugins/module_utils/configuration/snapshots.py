@@ -23,8 +23,8 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import IO, Any
 
-from ..errors import CustodesError
-from ..host.files import FileError, new_file, read_json
+from ..base.errors import ConfigurationError, CustodesError, FileError
+from ..host.files import new_file, read_json
 from ..host.paths import make_directory, make_temporary_directory
 from ..snapshot.catalog import list_copies, sort_newest_first
 from ..snapshot.manifest import FORMAT
@@ -32,7 +32,6 @@ from ..snapshot.stores import open_store
 from ..snapshot.stores.base import Store, limit_size
 from ..snapshot.verification import verify_new_copy
 from .collect import INDEX, VARIABLES
-from .errors import ConfigurationError
 
 DIRECTORY = "configuration"
 MAX_AGE = timedelta(days=7)

@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from ..host import options
 from .findings import Finding, create_finding
 

@@ -15,10 +15,10 @@ from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional
 
+from ..base.errors import DetectionError
 from ..host.files import Name, explain, new_file
 from ..host.untrusted import load_json, parse_timestamp
 from .budgets import Budget, LimitExceededError
-from .errors import DetectionError
 from .findings import Finding, create_finding
 from .inventory import Inventory, Reader
 from .items import Change, Item, diff_items

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import nullcontext
 from typing import Any, NamedTuple, Optional
 
-from ..host.files import FileError
+from ..base.errors import FileError
 from . import allowlist, baseline, earlier_baseline, programs, sweep
 from .baseline import Baseline, BaselineDamaged, BaselineMissing, BaselineTooNew
 from .findings import Finding, Scan, create_finding

@@ -11,14 +11,12 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from typing import Any, Optional
 
-from ..errors import CustodesError
-from ..host.files import FileError
+from ..base.errors import CustodesError, DetectionError, FileError
 from ..host.run_lock import BusyError, locked
 from ..notify import delivery, spool
 from . import alert_log as alerts
 from . import baseline, earlier_baseline, programs, sweep
 from .baseline import Baseline, BaselineDamaged, BaselineMissing
-from .errors import DetectionError
 from .findings import Finding, Scan, create_finding, one_line
 from .host_scan import ScanResult, collect_inventory, list_listeners, scan_host, write_baseline
 from .inventory import Inventory, Reader

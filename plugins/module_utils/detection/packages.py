@@ -18,7 +18,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from .errors import DetectionError
+from ..base.errors import DetectionError
 from .inventory import Reader
 
 INFO, STATUS = "/var/lib/dpkg/info", "/var/lib/dpkg/status"

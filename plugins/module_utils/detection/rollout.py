@@ -11,7 +11,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from ..host.files import FileError, explain, new_file, read_json, write_json
+from ..base.errors import FileError
+from ..host.files import explain, new_file, read_json, write_json
 from ..host.paths import make_directory
 from ..notify.events import SEVERITIES
 from ..renamed import REPORTS, with_earlier_keys

@@ -28,14 +28,14 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
+from ..base.errors import DetectionError, FileError
 from ..host.directories import open_directory
-from ..host.files import FileError, Name, explain, is_refusal, new_file
+from ..host.files import Name, explain, is_refusal, new_file
 from ..host.paths import open_for_reading, split
 from ..host.untrusted import load_json
 from ..notify.events import RULES_OF_ANY_USER
 from ..renamed import DETECTION_RULES, EVIDENCE, with_earlier_keys
 from . import earlier_state
-from .errors import DetectionError
 from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES
 from .slots import Slots

@@ -10,7 +10,7 @@ import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from ..host.options import read
 from ..notify import delivery
 from . import allowlist

@@ -11,9 +11,9 @@ from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple, Optional
 
-from ..host.files import FileError, read_own_json, write_json
+from ..base.errors import DetectionError, FileError
+from ..host.files import read_own_json, write_json
 from .baseline import Baseline
-from .errors import DetectionError
 from .inventory import Reader
 from .packages import RPM, Database
 from .procfs import Proc

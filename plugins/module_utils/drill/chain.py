@@ -15,8 +15,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Optional
 
-from ..host.files import FileError, read_json
-from .errors import DrillError
+from ..base.errors import DrillError, FileError
+from ..host.files import read_json
 from .versions import check_version
 
 UNHASHED_FIELDS = ("sha256", "signature")

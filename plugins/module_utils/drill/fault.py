@@ -21,12 +21,12 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
-from ..host.files import FileError, damaged_file_error, explain, is_refusal, parse_json, read_at_most, write_json
+from ..base.errors import DrillError, FileError, StoppedError
+from ..host.files import damaged_file_error, explain, is_refusal, parse_json, read_at_most, write_json
 from ..host.paths import open_private_directory, remove_file
 from ..host.untrusted import MAX_BYTES
 from ..renamed import DRILL_PARTS
 from . import earlier, watcher
-from .errors import DrillError, StoppedError
 from .fault_commands import Fault, Run, run_command
 from .kubernetes_fault import kubernetes_fault
 from .rollback_timer import RollbackTimer

@@ -10,11 +10,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
+from ..base.errors import DrillError
 from ..command_output import hide_in_output
 from ..host.files import explain
 from ..redaction import describe_command
 from ..text import shorten_output
-from .errors import DrillError
 
 TIMEOUT = 120
 """Seconds that one command may run."""

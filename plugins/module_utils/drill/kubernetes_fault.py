@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, ClassVar
 
+from ..base.errors import DrillError
 from ..host.untrusted import DataError, load_json
-from .errors import DrillError
 from .fault_commands import REPAIR_FIRST, Fault, Run, describe_failure
 
 _REQUEST_TIMEOUT = "--request-timeout=10s"

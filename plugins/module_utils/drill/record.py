@@ -16,15 +16,15 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ..base.errors import DrillError, FileError
 from ..host import playbook_lock, textfile
 from ..host.directories import open_directory
-from ..host.files import FileError, damaged_file_error, explain, parse_json, read_at_most, write_json
+from ..host.files import damaged_file_error, explain, parse_json, read_at_most, write_json
 from ..host.paths import remove_file
 from ..host.service_paths import make_work_directory
 from ..host.untrusted import MAX_BYTES
 from ..renamed import DRILL_PARTS
 from . import chain, earlier
-from .errors import DrillError
 from .times import format_timestamp, parse_timestamp
 from .versions import SCHEMA_VERSION, check_version
 

@@ -12,12 +12,12 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Optional
 
+from ..base.errors import DrillError
 from ..report import charts
 from ..report.charts import Bar, duration
 from ..report.page import Page, svg_markup
 from ..text import escape_markdown, markdown_row
 from . import earlier
-from .errors import DrillError
 from .times import parse_timestamp
 
 PART_LABELS = {

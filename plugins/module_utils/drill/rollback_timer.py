@@ -14,8 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Optional
 
+from ..base.errors import DrillError
 from ..host.files import explain
-from .errors import DrillError
 from .fault_commands import TIMEOUT, Fault, Run, describe_failure
 
 SYSTEMD = Path("/run/systemd/system")

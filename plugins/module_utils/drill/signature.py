@@ -17,10 +17,10 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from ..base.errors import DrillError
 from ..host.files import explain, read_json, write_json
 from ..text import shorten_output
 from . import chain
-from .errors import DrillError
 from .versions import check_version
 
 NAMESPACE = "custodes-drill"

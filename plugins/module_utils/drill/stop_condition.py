@@ -15,12 +15,11 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..alerting.alerts import MAX_ALERT_LIST_BYTES, Alertmanager, filter_by_labels
-from ..alerting.errors import AlertingError
 from ..alerting.prometheus import Http
+from ..base.errors import AlertingError, DrillError, StoppedError
 from ..host.deadline import start_in_thread
 from ..redaction import hide_url
 from ..text import escape_line
-from .errors import DrillError, StoppedError
 
 SPEC: dict[str, dict[str, Any]] = {
     "urls": {"type": "list", "elements": "str", "required": True},

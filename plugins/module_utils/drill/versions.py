@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError
+from ..base.errors import FileError
 
 SCHEMA_VERSION = 1
 """Version of the records, the journal, the state of a fault and the state of the DR cluster."""

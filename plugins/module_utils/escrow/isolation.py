@@ -14,8 +14,8 @@ import socket
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from ..base.errors import EscrowError
 from ..host.ports import probe_ports
-from .errors import EscrowError
 
 _TARGET = re.compile(r"\[?([^\[\]]+?)\]?:([0-9]{1,5})")
 

@@ -12,14 +12,13 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
-from ..errors import CustodesError
-from ..host.files import FileError, new_file
+from ..base.errors import CustodesError, EscrowError, FileError, SnapshotError
+from ..host.files import new_file
 from ..host.service_paths import is_exposed
 from ..snapshot.archive import verify_file
 from ..snapshot.catalog import Copy, isolate_store, list_store, may_affect_one_item
 from ..snapshot.description import describe
 from ..snapshot.download import file_name
-from ..snapshot.errors import SnapshotError
 from ..snapshot.manifest import Origin, check_fields, known_dependencies, known_seal_type
 from ..snapshot.names import time_in_name
 from ..snapshot.stores.base import Store
@@ -27,7 +26,6 @@ from ..snapshot.verification import verify_copy
 from ..vault.config_changes import read_stanzas
 from ..vault.products import OPENBAO
 from . import isolation
-from .errors import EscrowError
 from .node import EphemeralNode, temporary_directory
 from .snapshot import Seal, Steps, migrate, verify_escrow
 

@@ -20,16 +20,15 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, Optional
 
+from ..base.errors import EscrowError, FileError, VaultError, VaultUnreachableError
 from ..host.directories import Directory, open_path
-from ..host.files import FileError, explain, new_file
+from ..host.files import explain, new_file
 from ..host.paths import discard_tree, make_directory, make_temporary_directory, open_file, remove_tree
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
-from ..vault.errors import VaultError, VaultUnreachableError
 from ..vault.health import read_health
 from ..vault.server_log import find_cause, hide_in_server_error
 from .certificate import LOOPBACK, loopback_certificate
-from .errors import EscrowError
 
 PREFIX = "custodes-escrow-"
 STOP_GRACE_SECONDS = 30.0

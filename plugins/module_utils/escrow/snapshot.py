@@ -16,6 +16,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
+from ..base.errors import EscrowError
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.download import take_snapshot
 from ..snapshot.restore import restore
@@ -24,7 +25,6 @@ from ..vault.client import VaultClient
 from ..vault.generate_root import generate_root
 from ..vault.products import seal_type
 from ..vault.secrets import check_secret
-from .errors import EscrowError
 from .node import EphemeralNode
 
 TOKEN_TTL = "1h"  # noqa: S105

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from typing import IO, TYPE_CHECKING, Any
 
-from ..errors import CustodesError
+from ..base.errors import FileError
 from .acl import remove_foreign_acl
 from .directories import Directory, PathName, RefusedPathError, open_directory
 from .input_files import open_input
@@ -34,10 +34,6 @@ MAX_SECRET_BYTES = 1024 * 1024
 """Maximum size of a file with a secret in bytes. systemd has the same limit for credentials."""
 
 RENAME_ADVICE = "Rename it if it is not needed."
-
-
-class FileError(CustodesError):
-    """A file cannot be written, read or locked. The message includes the file, the cause and the next step."""
 
 
 def explain(error: OSError) -> str:

@@ -8,11 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from .files import FileError, damaged_file_error
-
-
-class NewerFormatError(FileError):
-    """A later release wrote the file. It is not damaged, so it must not be reset, replaced or deleted."""
+from ..base.errors import NewerFormatError
+from .files import damaged_file_error
 
 
 def check_format(content: Mapping[str, Any], source: object, newest: int) -> None:

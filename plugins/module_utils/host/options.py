@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Union
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from ..renamed import AGENT_SETTINGS
 
 Kind = Union[type, tuple[type, ...]]

@@ -10,8 +10,9 @@ import stat
 from dataclasses import dataclass, field
 from typing import NamedTuple, Optional
 
+from ..base.errors import FileError
 from .acl import read_acl, write_acl
-from .files import FileError, explain, new_file, read_at_most
+from .files import explain, new_file, read_at_most
 from .paths import open_for_reading, remove_file
 
 NOT_OURS = "(not written by this module, and not shown: it may hold secrets)\n"

@@ -24,7 +24,8 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import IO
 
-from .files import FileError, explain, is_refusal
+from ..base.errors import FileError
+from .files import explain, is_refusal
 from .paths import open_file
 from .untrusted import load_json
 from .user import user_name

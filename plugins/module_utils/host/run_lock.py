@@ -10,7 +10,8 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-from .files import FileError, Name, explain
+from ..base.errors import FileError
+from .files import Name, explain
 from .paths import make_directory, open_file
 
 LOCK = "run.lock"

@@ -15,8 +15,8 @@ from collections import deque
 from dataclasses import dataclass
 from typing import IO, Any, ClassVar, Optional
 
+from ..base.errors import CustodesError
 from ..command_output import hide_in_output
-from ..errors import CustodesError
 from ..host.untrusted import DataError, load_json
 from ..text import shorten_output
 

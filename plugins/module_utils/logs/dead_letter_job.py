@@ -13,6 +13,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, NamedTuple, Optional, TextIO
 
+from ..base.errors import LogsError
 from ..host import textfile
 from ..host.directories import Directory
 from ..host.files import explain, read_regular
@@ -21,7 +22,6 @@ from ..host.run_lock import locked
 from ..host.untrusted import MAX_BYTES
 from ..text import escape_line
 from . import dead_letters, formats, replay
-from .errors import LogsError
 
 
 class Job(NamedTuple):

@@ -18,7 +18,7 @@ from contextlib import suppress
 from fnmatch import fnmatchcase
 from typing import Any, NamedTuple
 
-from .errors import LogsError
+from ..base.errors import LogsError
 from .queues import CHUNK_BYTES, MAX_WAITING_CHUNKS
 
 MAX_RESERVE_BYTES = 1_000_000_000

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..base.errors import LogsError
 from . import dead_letters, formats, heartbeat, inputs, listeners, long_lines, outputs, queues, redact, snippet
-from .errors import LogsError
 
 METRICS_PORT = 2020
 

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from .errors import LogsError
+from ..base.errors import LogsError
 
 PARSERS_FILE = "custodes-parsers.conf"
 """Parser file for the classic format, stored next to the configuration. The package has its own parsers.conf."""

@@ -15,9 +15,9 @@ from collections.abc import Callable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, NamedTuple, Optional
 
+from ..base.errors import LogsError
 from ..host.untrusted import DataError
 from . import retention
-from .errors import LogsError
 from .retention import OWNER, Api
 
 TEXT_FIELDS = ("log", "MESSAGE", "CMDLINE", "structured_data")

@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..base.errors import LogsError
 from . import listeners
-from .errors import LogsError
 from .formats import Section
 from .lua import build_lua_filter
 

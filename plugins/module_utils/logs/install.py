@@ -18,9 +18,10 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
+from ..base.errors import FileError, LogsError
 from ..host.acl import read_acl, write_acl
 from ..host.deadline import finish_in_time
-from ..host.files import FileError, explain, new_file
+from ..host.files import explain, new_file
 from ..host.owned_files import NOT_OURS
 from ..host.paths import (
     discard_tree,
@@ -31,7 +32,6 @@ from ..host.paths import (
 )
 from ..host.untrusted import MAX_BYTES, read_response
 from ..host.validation import make_validation_directory
-from .errors import LogsError
 from .outputs import PRIMARY, SECONDARY
 
 CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str]]

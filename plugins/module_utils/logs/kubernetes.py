@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ..base.errors import LogsError
 from . import fluent_bit, listeners
-from .errors import LogsError
 from .formats import PARSERS_FILE
 
 NAME, NAMESPACE = "fluent-bit-config", "logging"

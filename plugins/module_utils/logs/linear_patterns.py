@@ -15,7 +15,7 @@ from functools import lru_cache
 from itertools import groupby
 from typing import NamedTuple, Optional
 
-from .errors import LogsError
+from ..base.errors import LogsError
 
 MAX_LENGTH = 128
 """Maximum number of characters in a pattern after its counts are expanded. Lua limits the recursion depth to 200."""

@@ -15,8 +15,8 @@ import socket
 import time
 from datetime import datetime, timezone
 
+from ..base.errors import LogsError
 from ..host.paths import open_file
-from .errors import LogsError
 
 JOURNAL = "/run/systemd/journal/socket"
 FORMATS = ("plain", "cri")

@@ -22,8 +22,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 from urllib.parse import quote
 
+from ..base.errors import LogsError
 from . import s3
-from .errors import LogsError
 from .formats import Section
 from .lua import build_lua_filter
 from .queues import CONNECTIONS, get_retry_limit

@@ -9,10 +9,10 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..base.errors import LogsError
 from ..options import list_unknown
 from ..redaction import find_inline_secrets, looks_like_token
 from . import defaults, fluent_bit, kubernetes, listeners, preflight, rotation, s3, snippet
-from .errors import LogsError
 from .formats import PARSERS_FILE
 from .inputs import UNIT
 from .install import UNITS_DIRECTORY, Change, CommandRunner, File, Installation, environment_file, metrics_ready

@@ -14,9 +14,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..base.errors import LogsError
 from ..host.ca_file import create_tls_context
 from . import disk, fluent_bit, listeners, queues, snippet
-from .errors import LogsError
 from .outputs import PRIMARY, SECONDARY, apply_preset, uses_api_key
 
 Resolve = Callable[[str], Sequence[str]]

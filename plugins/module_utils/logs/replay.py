@@ -17,9 +17,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from ..base.errors import LogsError
 from ..host.directories import Directory
 from . import chunks, dead_letters, formats
-from .errors import LogsError
 
 ROUND_BYTES = 10_000_000
 BATCHES_PER_RUN = 48

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from typing import Any, Protocol
 from urllib.parse import quote
 
-from .errors import HttpError, LogsError
+from ..base.errors import HttpError, LogsError
 
 OWNER = "custodes.security_dr"
 PRESETS = ("7d", "30d")

@@ -16,7 +16,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from .errors import LogsError
+from ..base.errors import LogsError
 from .formats import Section
 from .inputs import get_storage_path
 

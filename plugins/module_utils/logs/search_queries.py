@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
+from ..base.errors import HttpError, LogsError
 from ..host.untrusted import check_types
-from .errors import HttpError, LogsError
 
 MAX_HITS = 100
 FIELDS_PER_QUERY = 200

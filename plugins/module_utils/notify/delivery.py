@@ -13,8 +13,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Optional
 
-from ..errors import ConfigError
-from ..host.files import FileError
+from ..base.errors import ConfigError, FileError
 from ..host.options import read
 from . import receivers, transport
 from .events import SEVERITIES, Event

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Optional
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from . import transport
 
 ATTEMPTS, TIMEOUT = 2, 5.0

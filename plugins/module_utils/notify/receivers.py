@@ -18,7 +18,7 @@ import json
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Optional
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from ..host.options import read
 from .events import Event
 from .transport import parse_url

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
-from ..errors import ConfigError, CustodesError
+from ..base.errors import ConfigError, CustodesError
 from ..host.files import read_regular
 from ..host.untrusted import read_response
 from .timed_socket import TimedSocket, get_time_left

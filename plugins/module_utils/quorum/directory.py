@@ -22,11 +22,11 @@ from pathlib import Path
 from typing import IO, Any
 from urllib.parse import urlsplit
 
+from ..base.errors import FileError, QuorumError
 from ..host.directories import MAX_DEPTH, Directory, copy_owner_and_mode, open_directory
-from ..host.files import FileError, explain
+from ..host.files import explain
 from ..host.paths import set_permissions
 from ..host.ports import probe_ports
-from .errors import QuorumError
 
 DATABASE, PEERS = "vault.db", Path("raft", "peers.json")
 BACKUP_PREFIX, PARTIAL_SUFFIX = "custodes-backup-", ".partial"

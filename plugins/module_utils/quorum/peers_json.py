@@ -11,10 +11,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from ..base.errors import FileError, QuorumError
 from ..host.directories import open_directory
-from ..host.files import FileError, explain
+from ..host.files import explain
 from .directory import DATABASE, PEERS, is_in_use
-from .errors import QuorumError
 
 
 def write_peers(path: Path, peers: Sequence[dict[str, Any]], writes: bool = True) -> tuple[bool, Path]:

@@ -15,10 +15,10 @@ import tempfile
 from collections.abc import Mapping
 from typing import Any
 
+from ..base.errors import QuorumError
 from ..kubernetes.kubectl import KubectlError
 from ..kubernetes.statefulset import StatefulSet
 from .directory import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, find_peers
-from .errors import QuorumError
 
 COPY_TIMEOUT = 900.0
 """Seconds to read or to copy a database."""

@@ -18,14 +18,13 @@ from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
-from ..host.files import FileError
+from ..base.errors import FileError, RecoveryError
 from ..schema import sanitize
 from ..snapshot.catalog import isolate_store
 from ..snapshot.manifest import FORMAT
 from ..snapshot.stores import open_store
 from ..snapshot.stores.base import LOCK, MANIFEST_SUFFIX, Store
 from ..text import escape_line
-from .errors import RecoveryError
 
 EXPIRES_AFTER = timedelta(hours=24)
 """Lifetime of a lock in the snapshot store. An older lock belongs to a previous incident."""

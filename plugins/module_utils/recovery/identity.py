@@ -14,10 +14,9 @@ import re
 import zlib
 from pathlib import Path
 
-from ..host.files import FileError
+from ..base.errors import FileError, RecoveryError
 from ..host.untrusted import DataError, check_types
 from ..vault.client import VaultClient
-from .errors import RecoveryError
 
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _CHUNK_SIZE = 2**20

@@ -10,7 +10,8 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError, explain, write_json
+from ..base.errors import FileError
+from ..host.files import explain, write_json
 from ..host.paths import remove_file, rename
 from .formats import JOURNAL_FORMAT, read_journal
 

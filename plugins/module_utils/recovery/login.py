@@ -10,12 +10,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
+from ..base.errors import RecoveryError, VaultApiError, VaultConfigError, VaultError
 from ..vault import approle
 from ..vault.client import VaultClient
-from ..vault.errors import VaultApiError, VaultConfigError, VaultError
 from ..vault.generate_root import generate_root
 from ..vault.operator import is_token_valid, revoke
-from .errors import RecoveryError
 
 LIFETIME = "1h"
 

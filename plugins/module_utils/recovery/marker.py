@@ -15,13 +15,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from ..host.files import FileError, read_own_json, write_json
+from ..base.errors import FileError, RecoveryError, VaultApiError, VaultError
+from ..host.files import read_own_json, write_json
 from ..host.formats import check_format
 from ..host.untrusted import DataError, check_types
 from ..vault.client import VaultClient
-from ..vault.errors import VaultApiError, VaultError
 from ..vault.health import read_health
-from .errors import RecoveryError
 from .journal import MARKER_FILE
 
 FORMAT = 1

@@ -19,8 +19,9 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Any
 
+from ..base.errors import FileError
 from ..host.directories import Directory, open_directory
-from ..host.files import FileError, explain, read_json
+from ..host.files import explain, read_json
 from ..host.formats import check_format
 from ..host.paths import split
 

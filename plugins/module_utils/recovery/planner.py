@@ -12,19 +12,18 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError, explain, read_json, read_regular
+from ..base.errors import FileError, RecoveryError, VaultError
+from ..host.files import explain, read_json, read_regular
 from ..host.paths import rename
 from ..host.untrusted import MAX_BYTES
 from ..snapshot.passport import get_passport
 from ..text import escape_line
 from ..vault.client import VaultClient
 from ..vault.cluster import read_settled_cluster
-from ..vault.errors import VaultError
 from ..vault.generate_root import is_allowed
 from ..vault.health import NodeHealth
 from ..vault.operator import is_token_valid, unseal
 from ..vault.products import name_product
-from .errors import RecoveryError
 from .formats import read_record
 from .journal import ABANDONED_AFTER, INIT_FILE, Journal
 from .plan_summary import describe_plan, describe_recovered

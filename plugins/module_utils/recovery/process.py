@@ -13,11 +13,11 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+from ..base.errors import RecoveryError
 from ..host import playbook_lock as lock
 from ..host.files import new_file, write_json
 from ..host.service_paths import make_work_directory
 from .diagnosis import explain_failure
-from .errors import RecoveryError
 from .journal import Journal
 from .page import html
 from .report import RECOVERED, RunResult, build_record, markdown, summary_lines

@@ -17,8 +17,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ..base.errors import RecoveryError
 from ..host.untrusted import load_json
-from .errors import RecoveryError
 
 _TIMEOUT = 90
 """Seconds until a check is killed, for example on a file system that hangs."""

@@ -13,13 +13,12 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
-from ..errors import ConfigError, CustodesError
+from ..base.errors import ConfigError, ContentError, CustodesError, FileError, RestoredNodeError, VaultPermissionError
 from ..host import textfile
-from ..host.files import FileError, read_own_json, write_json
+from ..host.files import read_own_json, write_json
 from ..host.formats import check_format
 from ..host.options import Kind, read
 from ..host.run_lock import BusyError
-from ..restored.errors import ContentError, RestoredNodeError
 from ..restored.node import Restored, download, restored_node
 from ..restored.options import NODE_SPEC, NodeOptions
 from ..restored.workspace import workspace
@@ -32,7 +31,6 @@ from ..snapshot.manifest import known_dependencies
 from ..snapshot.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..snapshot.stores import open_store
 from ..snapshot.stores.base import Store, get_restore_test_name
-from ..vault.errors import VaultPermissionError
 from ..vault.secrets import check_secret
 
 STATE_FORMAT = 1

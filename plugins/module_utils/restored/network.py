@@ -23,8 +23,8 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from typing import Optional
 
+from ..base.errors import RestoredNodeError
 from ..text import shorten_output
-from .errors import RestoredNodeError
 
 NO_NAMESPACES = (
     "Nothing was started. Run this as root on Linux, with util-linux and bubblewrap installed. If this host has no "

@@ -22,7 +22,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple, Union
 
-from ..errors import CustodesError
+from ..base.errors import ContentError, CustodesError, RestoredNodeError, VaultAuthError, VaultError
 from ..host.paths import open_file, open_for_reading, remove_file
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.download import SNAPSHOT_API
@@ -33,12 +33,10 @@ from ..vault import auth, operator
 from ..vault.client import VaultClient
 from ..vault.config_changes import read_stanzas
 from ..vault.connection import Connection
-from ..vault.errors import VaultAuthError, VaultError
 from ..vault.generate_root import generate_root
 from ..vault.health import read_health
 from ..vault.products import OPENBAO
 from ..vault.server_log import hide_in_server_error
-from .errors import ContentError, RestoredNodeError
 from .options import SEAL_TYPES, NodeOptions
 from .sandbox import NoSandbox, Sandbox
 from .workspace import check_resources

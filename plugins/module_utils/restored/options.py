@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from .network import Address, parse_address
 from .workspace import get_default_directory
 

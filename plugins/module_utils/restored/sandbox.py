@@ -17,8 +17,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
+from ..base.errors import RestoredNodeError
 from ..host.paths import make_directory, open_private_directory
-from .errors import RestoredNodeError
 from .network import NO_NAMESPACES, Address, Network, drain, parse_address, serve
 
 SYSTEM_PATHS = (

@@ -15,10 +15,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from ..host.files import FileError, explain
+from ..base.errors import FileError, RestoredNodeError
+from ..host.files import explain
 from ..host.paths import make_directory, open_file, open_private_directory, remove_tree
 from ..host.run_lock import BusyError
-from .errors import RestoredNodeError
 
 DISK_FACTOR = 5
 """Disk space as a multiple of the uncompressed data: the download, the server's copies of it, and its database."""

@@ -13,11 +13,10 @@ from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple, Optional, Protocol
 
+from ..base.errors import SecretsError, VaultApiError, VaultConfigError, VaultPermissionError
 from ..text import escape_line
 from ..times import format_time, parse_time
-from ..vault.errors import VaultApiError, VaultConfigError, VaultPermissionError
 from . import objects
-from .errors import SecretsError
 from .objects import ISSUER, KV1, KV2, MOUNT, Collection, State
 
 MISSING, CHANGED, OLDER, NEWER, SAME, UNREADABLE = "missing", "changed", "older", "newer", "same", "unreadable"

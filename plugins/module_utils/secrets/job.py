@@ -19,7 +19,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-from ..errors import CustodesError
+from ..base.errors import CustodesError, SecretsError
 from ..host.files import append_line, new_file, read_own_json, write_json
 from ..restored.node import download, restored_node
 from ..restored.options import NODE_SPEC, NodeOptions
@@ -36,7 +36,6 @@ from ..vault.cluster_name import read_cluster_name
 from ..vault.health import read_health
 from . import compare, replaced
 from .compare import ITEM_ERRORS, Difference, Selection
-from .errors import SecretsError
 from .objects import KV2, Cluster, Collection
 from .write_back import FAILED, RESTORED, Outcome, write_back
 

@@ -14,10 +14,10 @@ import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
+from ..base.errors import VaultApiError
 from ..host.untrusted import DataError, check_types
 from ..times import parse_time
 from ..vault.client import VaultClient
-from ..vault.errors import VaultApiError
 from ..vault.fast_reads import FastReader
 from ..vault.responses import invalid_response_error
 

@@ -13,7 +13,7 @@ import hashlib
 import hmac
 import os
 
-from .errors import SecretsError
+from ..base.errors import SecretsError
 
 
 def encrypt(plaintext: bytes, password: str) -> bytes:

@@ -15,10 +15,9 @@ import shlex
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional
 
-from ..vault.errors import VaultApiError
+from ..base.errors import SecretsError, VaultApiError
 from . import objects
 from .compare import UNDELETE, Difference
-from .errors import SecretsError
 from .objects import KV1, KV2, PKI_ROLE, POLICY, Cluster, Collection
 
 RESTORED, UNCHANGED, FAILED = "restored", "already restored", "failed"

@@ -24,9 +24,9 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Callable
 
+from ..base.errors import SnapshotCorruptError
 from ..host.untrusted import MAX_TIME, load_json
 from .counts import EntryCounter
-from .errors import SnapshotCorruptError
 
 META, STATE, SUMS, SEALED = "meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed"
 ORDER = (META, STATE, SUMS, SEALED)

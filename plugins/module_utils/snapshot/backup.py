@@ -20,13 +20,12 @@ from datetime import datetime, timedelta, timezone
 from functools import partial
 from typing import Any
 
+from ..base.errors import FileError, ManifestError, RefusedError, SnapshotCorruptError, StoreError
 from ..host.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
-from ..host.files import FileError
 from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
 from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
 from .download import SNAPSHOT_API, file_name
-from .errors import ManifestError, RefusedError, SnapshotCorruptError, StoreError
 from .generations import MAX_REPORTED, describe_previous, read_generations
 from .manifest import Origin
 from .names import cluster_in_name

@@ -12,12 +12,10 @@ from datetime import datetime, timedelta, timezone
 from itertools import islice
 from typing import Any
 
-from ..errors import CustodesError
-from ..host.files import FileError
+from ..base.errors import CustodesError, FileError, InvalidResponseError, ManifestError, RefusedError, StoreError
 from ..host.untrusted import DataError, parse_timestamp
 from ..text import escape_line
 from .archive import SnapshotReader
-from .errors import InvalidResponseError, ManifestError, RefusedError, StoreError
 from .ignored import describe_ignored
 from .names import UNKNOWN_TIME, format_taken_at, time_in_name
 from .restore_tests import read_restore_test

@@ -11,7 +11,7 @@ by Vault's barrier.
 
 from __future__ import annotations
 
-from .errors import SnapshotCorruptError
+from ..base.errors import SnapshotCorruptError
 from .passport import KEY_ENTRIES, MAX_KEY_ENTRY_BYTES, PREFIXES, PassportCollector
 
 # physical/raft/snapshot.go reads with NewDelimitedReader(file, math.MaxInt32); bolt's MaxKeySize bounds the key.

@@ -14,10 +14,10 @@ from contextlib import suppress
 from typing import Any
 from urllib.parse import urlsplit
 
+from ..base.errors import VaultError
 from ..schema import MAX_ITEMS, sanitize
 from ..times import parse_time
 from ..vault.audit import MARKER
-from ..vault.errors import VaultError
 from ..vault.survey import Survey
 from .manifest import DEPENDENCIES
 from .passport import is_root_lease_path, secret_leases

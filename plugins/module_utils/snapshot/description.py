@@ -8,9 +8,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError, explain
+from ..base.errors import FileError, SnapshotError
+from ..host.files import explain
 from .catalog import get_time
-from .errors import SnapshotError
 from .manifest import read_manifest, verify
 from .names import format_taken_at
 

@@ -19,10 +19,10 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ..base.errors import SnapshotCorruptError
 from ..host.files import explain
 from ..host.paths import open_for_reading
 from ..text import escape_line
-from .errors import SnapshotCorruptError
 from .fetch import fetch
 from .manifest import known_dependencies
 from .stores.base import Store

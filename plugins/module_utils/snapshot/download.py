@@ -12,18 +12,17 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError, explain, new_file
+from ..base.errors import FileError, SnapshotCorruptError, SnapshotError, VaultConfigError
+from ..host.files import explain, new_file
 from ..host.paths import make_directory
 from ..vault.audit import read_declared_devices
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name
-from ..vault.errors import VaultConfigError
 from ..vault.health import read_health
 from ..vault.products import detect_product, has_declarative_audit
 from ..vault.survey import Survey
 from .archive import SnapshotInfo, SnapshotReader
 from .dependencies import read_dependencies
-from .errors import SnapshotCorruptError, SnapshotError
 from .fetch import find
 from .manifest import Origin, remove_stale_manifest, write_manifest
 

@@ -13,7 +13,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import IO, Any
 
-from ..host.files import FileError, explain, new_file, write_json
+from ..base.errors import FileError, RefusedError, SnapshotError, StoreError
+from ..host.files import explain, new_file, write_json
 from .archive import SnapshotInfo, SnapshotReader, verify_file
 from .catalog import (
     Copy,
@@ -27,7 +28,6 @@ from .catalog import (
     list_unverified,
     sort_newest_first,
 )
-from .errors import RefusedError, SnapshotError, StoreError
 from .generations import describe_later_rekey
 from .ignored import describe_ignored, list_ignored
 from .manifest import check_fields, manifest_path, read_manifest, remove_stale_manifest, verify

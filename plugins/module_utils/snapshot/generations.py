@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from ..base.errors import FileError
 from ..host.deadline import start_in_thread
-from ..host.files import FileError
 from ..times import format_time
 from .catalog import Copy
 from .passport import get_passport

@@ -17,15 +17,12 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ..errors import CustodesError
+from ..base.errors import CustodesError, FileError, NewerFormatError, SnapshotError, StoreError, VaultConfigError
 from ..host import textfile
-from ..host.files import FileError
-from ..host.formats import NewerFormatError
 from ..host.run_lock import BusyError, locked
 from ..vault import auth
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
-from ..vault.errors import VaultConfigError
 from ..vault.products import replication_problem
 from ..vault.survey import Survey
 from . import backup, flagging, metrics
@@ -34,7 +31,6 @@ from .backup import Upload
 from .catalog import MAX_CLOCK_SKEW
 from .dependencies import read_dependencies
 from .download import read_origin
-from .errors import SnapshotError, StoreError
 from .manifest import Origin, build_manifest
 from .settings import Settings
 from .state import State, load, save

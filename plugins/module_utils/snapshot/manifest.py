@@ -15,15 +15,15 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import IO, Any
 
-from ..host.files import FileError, damaged_file_error, parse_json, read_json, write_json
-from ..host.formats import NewerFormatError, check_format
+from ..base.errors import FileError, ManifestError, NewerFormatError, NewerManifestError, SnapshotMismatchError
+from ..host.files import damaged_file_error, parse_json, read_json, write_json
+from ..host.formats import check_format
 from ..host.paths import remove_file
 from ..host.untrusted import DataError, parse_timestamp
 from ..host.user import user_name
 from ..schema import sanitize
 from ..vault.products import OPENBAO, VAULT, detect_product, reports_seal_type
 from .archive import SnapshotInfo, verify_file
-from .errors import ManifestError, NewerManifestError, SnapshotMismatchError
 
 FORMAT = 1
 """Version of all JSON objects in a store: manifests, results of restore tests and recovery locks."""

@@ -10,8 +10,7 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any
 
-from ..host.files import FileError
-from ..host.formats import NewerFormatError
+from ..base.errors import FileError, NewerFormatError
 from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, affects_one_item, get_time, may_affect_one_item
 from .generations import read_generations
 from .names import UNKNOWN_TIME

@@ -9,8 +9,9 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ..base.errors import FileError
 from ..host.directories import open_directory
-from ..host.files import FileError, explain, read_regular
+from ..host.files import explain, read_regular
 from ..host.paths import split
 
 VAULT_CA, STORE_CA = "vault-ca.pem", "store-ca.pem"

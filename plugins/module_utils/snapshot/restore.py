@@ -12,12 +12,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError
-from ..host.playbook_lock import is_alive
-from ..vault.audit import SERVER_CONFIG, read_declared_devices
-from ..vault.client import VaultClient
-from ..vault.cluster import read_settled_cluster
-from ..vault.errors import (
+from ..base.errors import (
+    FileError,
+    SnapshotMismatchError,
     VaultApiError,
     VaultAuthError,
     VaultConfigError,
@@ -27,11 +24,14 @@ from ..vault.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
+from ..host.playbook_lock import is_alive
+from ..vault.audit import SERVER_CONFIG, read_declared_devices
+from ..vault.client import VaultClient
+from ..vault.cluster import read_settled_cluster
 from ..vault.health import NodeHealth, read_health
 from ..vault.products import VAULT, has_declarative_audit
 from .archive import SnapshotInfo
 from .download import SNAPSHOT_API
-from .errors import SnapshotMismatchError
 from .manifest import known_product, read_manifest, verify
 from .verified_upload import VerifiedUpload, before_upload, mark_unchanged
 

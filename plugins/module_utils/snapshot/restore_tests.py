@@ -8,8 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Optional
 
-from ..errors import CustodesError
-from ..host.formats import NewerFormatError
+from ..base.errors import CustodesError, NewerFormatError
 from ..schema import sanitize
 from .stores.base import Store, StoredSnapshot, get_restore_test_name
 

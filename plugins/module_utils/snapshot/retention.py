@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from .stores.base import StoredSnapshot
 
 _PERIODS: Mapping[str, Callable[[datetime], object]] = {

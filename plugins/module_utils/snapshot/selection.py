@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from datetime import datetime
 
+from ..base.errors import SnapshotError
 from .catalog import Copy, sort_newest_first
-from .errors import SnapshotError
 from .names import SUFFIX, UNKNOWN_TIME
 
 LATEST, PREVIOUS = "latest", "previous"

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ..errors import ConfigError
+from ..base.errors import ConfigError
 from ..vault.approle import check_role_path
 from ..vault.connection import Connection
 from ..vault.products import read_variable

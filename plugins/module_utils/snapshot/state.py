@@ -10,7 +10,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError, read_own_json, write_json
+from ..base.errors import FileError
+from ..host.files import read_own_json, write_json
 from ..host.formats import check_format
 from ..host.untrusted import DataError, check_types
 from .manifest import check_fields

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from ..base.errors import RefusedError, SnapshotError, StoreError
 from .archive import SnapshotReader
-from .errors import RefusedError, SnapshotError, StoreError
 from .stores.base import Store
 from .stores.encrypted import EncryptedStore
 

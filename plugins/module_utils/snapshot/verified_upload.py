@@ -12,10 +12,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from ..errors import CustodesError
-from ..host.files import FileError, explain
+from ..base.errors import CustodesError, FileError, SnapshotMismatchError
+from ..host.files import explain
 from .archive import SnapshotInfo
-from .errors import SnapshotMismatchError
 
 _BLOCK_SIZE = 1024 * 1024
 

@@ -17,6 +17,7 @@ from dataclasses import asdict, dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, Optional
 
+from ..base.errors import TlsError
 from .client_checks import (
     describe_position,
     find_weakness,
@@ -25,7 +26,6 @@ from .client_checks import (
     has_readable_extensions,
     matches_host,
 )
-from .errors import TlsError
 from .roots import temporary_pem
 
 try:

@@ -15,11 +15,11 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any, Optional
 
+from ..base.errors import TlsError
 from ..host.deadline import disconnect_after
 from ..host.files import read_regular
 from ..host.untrusted import MAX_BYTES
 from .chain import Bundle, ChainVerdict, parse_certificates, verify_chain
-from .errors import TlsError
 
 # Callers check chain.IMPORT_ERROR for missing libraries.
 with suppress(ImportError):

@@ -15,11 +15,11 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Optional
 
+from ..base.errors import TlsError
 from ..host.files import new_file
 from ..host.owned_files import Content
 from ..host.paths import discard_tree, make_temporary_directory
 from ..host.service_paths import read, resolve
-from .errors import TlsError
 from .roots import Root, split_bundle
 from .store_files import MAX_STORE_BYTES, Run, reject_unlisted, scan_certificates
 

@@ -15,8 +15,8 @@ import re
 from collections.abc import Mapping
 from typing import Any, Optional
 
+from ..base.errors import TlsError
 from ..host.service_paths import read
-from .errors import TlsError
 from .store_files import BundleFile, Run, identify
 
 _FILE_NAME = "custodes.crt"

@@ -19,8 +19,8 @@ from contextlib import contextmanager
 from datetime import datetime, timezone
 from typing import Any, NamedTuple, Optional
 
+from ..base.errors import TlsError
 from ..renamed import RESULTS
-from .errors import TlsError
 
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----\s(.*?)-----END CERTIFICATE-----", re.DOTALL)
 _END = b"-----END CERTIFICATE-----"

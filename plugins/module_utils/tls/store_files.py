@@ -17,10 +17,9 @@ from contextlib import nullcontext, suppress
 from dataclasses import replace
 from typing import Any, NamedTuple, Optional
 
-from ..host.files import FileError
+from ..base.errors import FileError, TlsError
 from ..host.owned_files import Change, Content
 from ..host.service_paths import read, resolve
-from .errors import TlsError
 from .roots import Root, split_bundle
 
 MAX_STORE_BYTES = 64 * 1024 * 1024

@@ -15,10 +15,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
+from ..base.errors import FileError, TlsError
 from ..host.directories import open_directory
-from ..host.files import FileError
 from ..host.service_paths import put, read, resolve
-from .errors import TlsError
 from .roots import Root
 from .store_files import MAX_STORE_BYTES, Run, Warn, find_files_with, identify, scan_certificates
 

@@ -14,11 +14,10 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
-from ..host.files import FileError
+from ..base.errors import FileError, TlsError
 from ..host.owned_files import Change, Content
 from ..host.paths import remove_empty_directory
 from ..host.service_paths import Permissions, ensure_directory, put, read, resolve
-from .errors import TlsError
 from .keystore import Keystore
 from .roots import Root, reject_expired, split_bundle
 from .service_environment import Service

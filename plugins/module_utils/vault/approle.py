@@ -11,10 +11,10 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
+from ..base.errors import VaultApiError, VaultConfigError
 from ..host.untrusted import DataError, check_types, parse_timestamp
 from ..times import parse_time
 from .client import VaultClient
-from .errors import VaultApiError, VaultConfigError
 from .responses import invalid_response_error
 
 SNAPSHOT_POLICY = """\

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Optional
 
+from ..base.errors import VaultApiError, VaultConfigError
 from .client import VaultClient
-from .errors import VaultApiError, VaultConfigError
 
 SERVER_CONFIG = "sys/config/state/sanitized"
 """Path of a node's configuration, without secrets."""

@@ -9,11 +9,11 @@ import os
 from collections.abc import Callable, Mapping
 from typing import Any, Optional
 
+from ..base.errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
 from ..host.files import explain, read_secret
 from ..host.input_files import open_input
 from ..redaction import Redactor
 from .client import VaultClient, encode_path
-from .errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
 from .products import read_variable
 
 KUBERNETES_JWT = "/var/run/secrets/kubernetes.io/serviceaccount/token"

@@ -23,11 +23,7 @@ from functools import partial
 from typing import Any, Optional
 from urllib.parse import quote, unquote
 
-from ..host.deadline import convert_parser_errors, finish_in_time, require_progress
-from ..host.untrusted import DataError, limit_response, restrict_session
-from .connection import Connection
-from .encoding import CHUNK, decode_chunks
-from .errors import (
+from ..base.errors import (
     VaultAuthError,
     VaultConfigError,
     VaultError,
@@ -35,6 +31,10 @@ from .errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
+from ..host.deadline import convert_parser_errors, finish_in_time, require_progress
+from ..host.untrusted import DataError, limit_response, restrict_session
+from .connection import Connection
+from .encoding import CHUNK, decode_chunks
 from .failures import describe_proxy, from_exception, from_response, is_transient
 from .products import ROOT_NAMESPACE_PATH
 from .rate_limit import send_with_backoff

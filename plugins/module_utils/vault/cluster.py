@@ -11,8 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from typing import Any, Optional
 
-from .client import VaultClient
-from .errors import (
+from ..base.errors import (
     VaultApiError,
     VaultConfigError,
     VaultError,
@@ -20,6 +19,7 @@ from .errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
+from .client import VaultClient
 from .health import CANNOT_DECRYPT, PERMANENT_NON_VOTERS, NodeHealth, read_autopilot, read_health, read_peers
 
 GOALS = ("reachable", "unsealed", "serving", "redundant")

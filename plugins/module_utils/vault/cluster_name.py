@@ -16,9 +16,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 
+from ..base.errors import VaultError
 from ..host.untrusted import DataError, check_types
 from .client import VaultClient
-from .errors import VaultError
 from .health import NodeHealth
 
 _GENERATED = re.compile(r"vault-cluster-[0-9a-f]{8}")

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
+from ..base.errors import VaultConfigError
 from ..host.ca_file import find_system_trust_store
-from .errors import VaultConfigError
 
 
 @dataclass(frozen=True)

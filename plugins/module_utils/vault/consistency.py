@@ -14,8 +14,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Optional
 
+from ..base.errors import VaultAuthError, VaultError, VaultPermissionError, VaultProxyError
 from .client import VaultClient
-from .errors import VaultAuthError, VaultError, VaultPermissionError, VaultProxyError
 from .operator import is_leader, is_token_valid
 from .products import detect_product, serves_reads_on_standby
 from .secrets import SecretCheck

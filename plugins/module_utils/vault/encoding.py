@@ -8,7 +8,7 @@ from __future__ import annotations
 import zlib
 from collections.abc import Iterable, Iterator
 
-from .errors import VaultConfigError, VaultUnreachableError
+from ..base.errors import VaultConfigError, VaultUnreachableError
 
 CHUNK = 256 * 1024
 """Maximum number of bytes to read from the socket at a time."""

@@ -12,10 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Union
 from urllib.parse import urlsplit
 
-from ..host.deadline import SlowResponseError
-from ..host.untrusted import load_json
-from ..tls_errors import explain_certificate_error
-from .errors import (
+from ..base.errors import (
     VaultApiError,
     VaultAuthError,
     VaultConfigError,
@@ -26,6 +23,9 @@ from .errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
+from ..host.deadline import SlowResponseError
+from ..host.untrusted import load_json
+from ..tls_errors import explain_certificate_error
 from .rate_limit import QUOTA_EXCEEDED
 from .server_log import hide_in_server_error
 

@@ -13,8 +13,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Optional
 
+from ..base.errors import VaultApiError, VaultConfigError, VaultError, VaultPermissionError
 from .client import VaultClient
-from .errors import VaultApiError, VaultConfigError, VaultError, VaultPermissionError
 from .operator import format_errors
 from .products import refuses_generate_root
 

@@ -12,8 +12,8 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import Any, Optional
 
+from ..base.errors import VaultApiError, VaultError, VaultUnreachableError
 from .client import VaultClient
-from .errors import VaultApiError, VaultError, VaultUnreachableError
 from .products import detect_product, replication_problem, seal_type
 
 HEALTH_CODES = {

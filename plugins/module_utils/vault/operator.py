@@ -12,9 +12,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, Optional
 
-from ..text import shorten_output
-from .client import VaultClient
-from .errors import (
+from ..base.errors import (
     VaultApiError,
     VaultAuthError,
     VaultConfigError,
@@ -22,6 +20,8 @@ from .errors import (
     VaultPermissionError,
     VaultUnreachableError,
 )
+from ..text import shorten_output
+from .client import VaultClient
 from .health import PERMANENT_NON_VOTERS, read_autopilot
 from .products import seal_type
 

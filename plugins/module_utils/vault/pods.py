@@ -7,11 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from ..errors import CustodesError
+from ..base.errors import CustodesError, VaultConfigError, VaultUnreachableError
 from ..kubernetes.statefulset import StatefulSet
 from .client import VaultClient
 from .cluster import read_cluster, wait_for
-from .errors import VaultConfigError, VaultUnreachableError
 from .operator import unseal
 
 

@@ -10,10 +10,10 @@ import socket
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..base.errors import VaultConfigError, VaultError, VaultUnreachableError
 from ..kubernetes.kubectl import KubectlError, PortForward
 from ..kubernetes.statefulset import make_kubectl, read_statefulset
 from .connection import Connection
-from .errors import VaultConfigError, VaultError, VaultUnreachableError
 
 _ADDRESS = r"(\[[0-9a-fA-F:.]+\]|[\w.-]+):([0-9]{1,5})"
 

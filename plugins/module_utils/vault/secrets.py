@@ -9,10 +9,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Optional
 
+from ..base.errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
 from ..host.untrusted import DataError, check_types
 from ..schema import sanitize
 from .client import VaultClient
-from .errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
 from .failures import NO_BACKEND
 
 

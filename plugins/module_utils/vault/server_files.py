@@ -19,13 +19,13 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple, Optional
 
+from ..base.errors import VaultConfigError
 from ..host.files import explain
 from ..host.owned_files import NOT_OURS, Content, put, read
 from ..host.paths import discard_tree, set_up_directory
 from ..host.validation import make_validation_directory
 from ..redaction import find_inline_secrets, hide_in_file
 from .config_changes import find_harmful_changes, hide_secrets
-from .errors import VaultConfigError
 
 STAGE = "@STAGE@"
 """Placeholder for the temporary directory, which contains the certificate files and the `data` directory."""

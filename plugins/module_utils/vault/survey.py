@@ -9,9 +9,9 @@ import time
 from dataclasses import replace
 from typing import Any
 
+from ..base.errors import VaultApiError, VaultUnreachableError
 from ..host.untrusted import DataError, check_types
 from .client import VaultClient
-from .errors import VaultApiError, VaultUnreachableError
 from .responses import invalid_response_error
 
 

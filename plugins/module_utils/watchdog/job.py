@@ -16,10 +16,9 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
+from ..base.errors import ConfigError, FileError
 from ..detection.findings import Finding, Scan, create_finding
 from ..detection.scan_state import ScanState, format_utc
-from ..errors import ConfigError
-from ..host.files import FileError
 from ..host.options import read
 from ..host.run_lock import locked
 from ..host.untrusted import DataError, check_types, load_json, parse_timestamp

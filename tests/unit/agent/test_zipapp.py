@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from unit.modules.runner import Runner
 
 Build = Callable[..., bytes]

@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
     Secrets,
     build_alertmanager_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 
 RECEIVERS = {
     "pager": {"type": "pagerduty", "key_secret": "pd"},

@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_delivery import Counts, judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_setup import _is_packaged
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 
 CASES = {
     "alone": ("webhook", (0, 0, 0), (1, 1, 0), "accepted", "accepted"),

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
     format_for_diff,
     serialize_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Change, Content
 
 GROUP = grp.getgrgid(os.getgid()).gr_name

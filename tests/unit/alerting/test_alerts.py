@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager, Receiver
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 
 URL = "https://alertmanager.example.com:9093"
 MARKER = "drill-20261127T221500Z"

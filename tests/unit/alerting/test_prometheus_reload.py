@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import (
     ConfigStatus,
     Http,
@@ -20,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prom
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import Reload, get_latest_mtime
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rule_files import read_rules
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from unit.notify.webserver import serving
 
 PATH = "/etc/prometheus/rules/x.yml"

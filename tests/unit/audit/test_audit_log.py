@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.audit.entries
 from ansible_collections.custodes.security_dr.plugins.module_utils.audit.kinds import ADVICE, classify
 from ansible_collections.custodes.security_dr.plugins.module_utils.audit.scan import Scan, Window, describe_coverage
 from ansible_collections.custodes.security_dr.plugins.module_utils.audit.spool import Spool, is_confirmed
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors import LogsError, ResponseTooLargeError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError, ResponseTooLargeError
 
 TOKEN = "hvs." + "T" * 24
 START = 1_795_485_600

@@ -10,10 +10,9 @@ import tempfile
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError, VaultApiError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority import NewRoot
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.vault_pki import VaultPki, parse_duration
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultApiError
 from lab.pki import Authority
 
 

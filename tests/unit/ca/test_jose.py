@@ -9,7 +9,7 @@ import base64
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.jose import (
     base64url_decode,
     base64url_encode,

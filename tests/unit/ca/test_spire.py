@@ -9,7 +9,7 @@ import json
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire import Spire
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire_clients import Clients
 from cryptography.hazmat.primitives.serialization import Encoding

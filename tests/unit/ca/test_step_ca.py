@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 import requests
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import create_csr
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.jose import base64url_decode
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
 from lab.pki import Authority

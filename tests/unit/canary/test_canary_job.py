@@ -12,14 +12,14 @@ from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.canary import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.canary.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    ConfigError,
     VaultApiError,
     VaultPermissionError,
     VaultUnreachableError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.canary import job
+from ansible_collections.custodes.security_dr.plugins.module_utils.canary.settings import Settings
 
 READ, CREDENTIAL, REVOKE = "kv/custodes-canary", "db/creds/c", "sys/leases/revoke/db/creds/c/1"
 CONFIG = {

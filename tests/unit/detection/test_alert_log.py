@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import alert_log as alerts
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.errors import DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan, create_finding
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
 from hypothesis import example, given

@@ -8,9 +8,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import allowlist
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, create_finding
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 
 TODAY = "2026-07-01"
 

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import baseline, excerpt
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.baseline import (
     Baseline,
@@ -29,7 +30,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fin
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import Inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.items import Item
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.detection.test_inventory import refuse

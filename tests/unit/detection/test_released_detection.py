@@ -25,6 +25,7 @@ import pytest
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.detect import Detect
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.watchdog import Watchdog
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import (
     baseline,
     job,
@@ -32,10 +33,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection imp
     scan_state,
     sweep,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.errors import DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog import job as watchdog

@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import Any, Optional
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import scan_state as module
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import slots
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.errors import DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import (
     Finding,
     Scan,
@@ -26,7 +26,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
     ScanState,
     format_utc,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from hypothesis import given
 from hypothesis import strategies as st
 

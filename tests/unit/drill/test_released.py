@@ -22,12 +22,12 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.action import drill_record
 from ansible_collections.custodes.security_dr.plugins.filter.drill_cluster_state import drill_cluster_state
 from ansible_collections.custodes.security_dr.plugins.filter.drill_told import drill_told
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report, signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import systemd_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill, render_metrics
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
 from unit.drill.test_kubernetes_fault import READY, Kubectl
 from unit.modules.runner import Runner
 

@@ -10,7 +10,7 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.drill_report import ActionModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 
 
 def write(dest: Path) -> bool:

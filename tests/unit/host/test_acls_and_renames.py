@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
     ConfigFiles,
     serialize_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import paths, service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import (
@@ -24,7 +24,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.director
     RefusedPathError,
     open_directory,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import (
     back_up_data,

@@ -16,10 +16,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import files
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import (
     RESERVED_BYTES,
-    FileError,
     new_file,
     read_json,
     reserved_json,

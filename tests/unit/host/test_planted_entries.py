@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.drill_report import ActionModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import rule_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import directories, textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.planner import _read_root_token

@@ -14,6 +14,7 @@ from typing import Any
 import msgpack
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import Directory, open_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import (
     chunks,
@@ -23,7 +24,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs import (
     queues,
     replay,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors import LogsError
 
 OPTIONS: dict[str, Any] = {
     "inputs": [{"type": "journal"}],

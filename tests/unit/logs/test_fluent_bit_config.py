@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit, kubernetes, preflight
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.formats import PARSERS_FILE
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.inputs import INPUTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.outputs import build_output

@@ -17,8 +17,8 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import install, pipeline
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors import LogsError
 
 SECRET = "s3cret-of-the-test"
 UNIT = "[Service]\nExecStart=/bin/fluent-bit\n"

@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import listeners, pipeline, redact
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors import LogsError
 from lab.pki import Authority
 
 GUIDE = (Path(__file__).resolve().parents[3] / "docs/guides/log-inputs-and-filters.md").read_text()

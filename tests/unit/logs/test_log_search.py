@@ -11,8 +11,8 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, index, marker, retention
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors import LogsError
 from unit.modules.runner import Runner
 
 MENTIONS = [

@@ -11,8 +11,8 @@ from collections.abc import Callable, Sequence
 from datetime import datetime, timezone
 from typing import Any, Optional, Union
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, create_finding
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery, spool
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import HttpError, Response
 

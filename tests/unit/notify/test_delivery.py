@@ -8,8 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery, spool
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Response
 from unit.notify.deliveries import Crashed, World, get_delivery_findings

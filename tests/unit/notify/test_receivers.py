@@ -9,7 +9,7 @@ import json
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import receivers
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import Destination, Request
 from hypothesis import given

@@ -12,9 +12,8 @@ import socket
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.peers_json import write_peers
 from hypothesis import given
 from hypothesis import strategies as st

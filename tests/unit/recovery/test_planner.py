@@ -11,11 +11,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    FileError,
+    RecoveryError,
+    VaultConfigError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import INIT_FILE, Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.planner import plan_recovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultConfigError
 from unit.vault.fake import OTHER, URL, Answer, Clock, FakeVault, RecordedRequest, down, errors, node
 
 ROOT = "hvs.temporary-cluster"

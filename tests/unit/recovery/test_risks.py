@@ -13,10 +13,13 @@ from subprocess import PIPE, Popen
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    FileError,
+    RecoveryError,
+    VaultConfigError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import node_checks, server_process
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.diagnosis import explain_failure
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import (
     check_plugin,
     creatable_directories,
@@ -31,7 +34,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.serv
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import DEPENDENCIES
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import SCHEMA
 from ansible_collections.custodes.security_dr.plugins.module_utils.times import parse_time
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import (
     find_cause,
     hide_credentials,

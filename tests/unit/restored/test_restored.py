@@ -11,15 +11,17 @@ from typing import Any, Optional
 from unittest import mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    ConfigError,
+    RestoredNodeError,
+    VaultPermissionError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.restored import sandbox, workspace
-from ansible_collections.custodes.security_dr.plugins.module_utils.restored.errors import RestoredNodeError
 from ansible_collections.custodes.security_dr.plugins.module_utils.restored.options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.secrets import compare, objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.pruning import delete_snapshots
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultPermissionError
 
 
 class Side:

@@ -19,12 +19,12 @@ from typing import Any
 from unittest.mock import ANY
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotInfo, SnapshotReader
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     SnapshotCorruptError,
     SnapshotError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotInfo, SnapshotReader
 from lab import archives
 from lab.archives import Member, encode_entry, member, meta_json, uvarint
 

@@ -9,10 +9,10 @@ import json
 from collections import Counter
 from dataclasses import replace
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotCorruptError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotInfo, SnapshotReader
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.counts import EntryCounter
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotCorruptError
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from lab import archives

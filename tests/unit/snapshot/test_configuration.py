@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigurationError
 from ansible_collections.custodes.security_dr.plugins.module_utils.configuration import collect, snapshots
-from ansible_collections.custodes.security_dr.plugins.module_utils.configuration.errors import ConfigurationError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.metered import limit_rate
 from pyrage import x25519
 

@@ -14,7 +14,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    FileError,
+    SnapshotCorruptError,
+    VaultPermissionError,
+    VaultUnreachableError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import download as downloads
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import (
@@ -24,16 +29,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.down
     find_recent,
     take_snapshot,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotCorruptError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
     Origin,
     manifest_path,
     read_manifest,
     write_manifest,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
-    VaultPermissionError,
-    VaultUnreachableError,
 )
 from lab import archives
 from unit.vault.fake import OTHER, URL, FakeVault, Stream, errors, node, redact, reset, silent

@@ -14,10 +14,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import fetch as fetch_module
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import FetchResult, fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
 from lab import archives

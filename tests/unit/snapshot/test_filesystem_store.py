@@ -11,7 +11,7 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import filesystem, open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import StoredSnapshot
 

@@ -9,7 +9,7 @@ import json
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import find_risks
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from lab import archives

@@ -14,10 +14,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import Report
 from lab import archives

@@ -15,7 +15,12 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError, write_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    FileError,
+    SnapshotError,
+    SnapshotMismatchError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.page import html
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.preflight import PlanInputs, plan
@@ -28,10 +33,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader, verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.description import describe
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import (
-    SnapshotError,
-    SnapshotMismatchError,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
     MAX_LENGTH,

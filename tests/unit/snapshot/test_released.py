@@ -17,11 +17,13 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    ConfigurationError,
+    NewerFormatError,
+    RecoveryError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.configuration import snapshots as configuration
-from ansible_collections.custodes.security_dr.plugins.module_utils.configuration.errors import ConfigurationError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.formats import NewerFormatError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test.job import read_last_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import state
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.pruning import select_expired

@@ -10,24 +10,22 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import SNAPSHOT_API
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    FileError,
     SnapshotCorruptError,
     SnapshotMismatchError,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path, verify
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import (
-    RestoreResult,
-    inspect_target,
-    restore,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
     VaultApiError,
     VaultConfigError,
     VaultPermissionError,
     VaultSealedError,
     VaultUnreachableError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import SNAPSHOT_API
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path, verify
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import (
+    RestoreResult,
+    inspect_target,
+    restore,
 )
 from lab import archives
 from unit.vault.fake import (

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta, timezone
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import (
     Retention,
     select_for_deletion,

@@ -11,9 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import list_copies
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import s3_client, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
 from botocore.exceptions import SSLError

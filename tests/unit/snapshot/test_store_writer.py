@@ -18,17 +18,17 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    CustodesError,
+    FileError,
+    SnapshotMismatchError,
+    StoreError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import backup, state
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import (
     affects_one_item,
     list_store,
     summarize_stores,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import (
-    SnapshotMismatchError,
-    StoreError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.generations import read_generations

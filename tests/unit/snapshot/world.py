@@ -12,7 +12,7 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import Report, run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import StoredSnapshot

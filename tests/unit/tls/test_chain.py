@@ -13,12 +13,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import (
     Bundle,
     parse_certificates,
     verify_chain,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa

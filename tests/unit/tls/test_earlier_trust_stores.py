@@ -15,7 +15,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import split_bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
 from tools.checkout import ROOT

@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import keystore as java
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import system_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle, verify_chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import (
     check_endpoint_scan,

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import parse_roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile

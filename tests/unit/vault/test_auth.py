@@ -11,14 +11,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_METHODS
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     VaultAuthError,
     VaultConfigError,
     VaultSealedError,
     VaultUnreachableError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_METHODS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from unit.vault.fake import FakeVault, errors, refused
 
 LOGGED_IN = {"auth": {"client_token": "hvs.login", "lease_duration": 3600}}

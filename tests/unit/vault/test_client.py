@@ -14,18 +14,18 @@ from typing import Any
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import (
-    CHUNK,
-    Connection,
-    VaultClient,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     VaultApiError,
     VaultConfigError,
     VaultError,
     VaultPermissionError,
     VaultSealedError,
     VaultUnreachableError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import (
+    CHUNK,
+    Connection,
+    VaultClient,
 )
 from unit.vault.fake import (
     OTHER,

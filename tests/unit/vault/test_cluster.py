@@ -9,6 +9,12 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    VaultConfigError,
+    VaultMissedRestoreError,
+    VaultPermissionError,
+    VaultUnreachableError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import (
     GOALS,
     KEY_RELOAD_TIMEOUT,
@@ -17,12 +23,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster
     unmet_conditions,
     wait_for,
     wait_for_peers,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
-    VaultConfigError,
-    VaultMissedRestoreError,
-    VaultPermissionError,
-    VaultUnreachableError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from requests.exceptions import SSLError

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import errors as vault_errors
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import errors as vault_errors
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import (
     from_exception,
     from_response,

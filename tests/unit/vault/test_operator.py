@@ -6,12 +6,12 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     VaultApiError,
     VaultConfigError,
     VaultUnreachableError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
 from unit.vault.fake import OTHER, SEAL, URL, Clock, FakeVault, errors, refused, silent
 from unit.vault.shares import SHARES, holds_no_share, sealed
 

@@ -9,10 +9,10 @@ import io
 from contextlib import suppress
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError, VaultRateLimitError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultError, VaultRateLimitError
 from botocore.awsrequest import AWSResponse
 from unit.vault.fake import URL, FakeVault, errors
 from urllib3 import HTTPResponse

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     VaultApiError,
     VaultAuthError,
     VaultSealedError,

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_files import (
     STAGE,
     Account,

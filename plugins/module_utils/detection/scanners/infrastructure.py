@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional, Union
 
-from ...errors import ConfigError
+from ...base.errors import ConfigError
 from ...host.files import read_regular
 from ...host.options import read
 from ...notify import transport

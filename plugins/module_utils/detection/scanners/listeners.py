@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional, Union
 
-from ...errors import ConfigError
+from ...base.errors import ConfigError
 from ...host.options import Kind, read
 from .. import allowlist
 from ..findings import Finding, Scan, create_finding, one_line

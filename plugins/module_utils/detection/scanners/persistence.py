@@ -11,7 +11,7 @@ import re
 import stat
 from typing import Any, NamedTuple
 
-from ...errors import ConfigError
+from ...base.errors import ConfigError
 from ...host.options import read
 from ..inventory import Inventory, Reader, empty_inventory, merge
 from . import accounts, places, privileges, units

@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
-from ...errors import ConfigError
+from ...base.errors import ConfigError
 from ...host.options import Kind, read
 from .. import commands
 from ..findings import Finding, Scan, one_line

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, cast
 
-from ..errors import StoreError
+from ...base.errors import StoreError
 from .azure_blob import AzureStore
 from .base import Store
 from .encrypted import EncryptedStore

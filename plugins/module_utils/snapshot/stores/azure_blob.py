@@ -15,8 +15,8 @@ from functools import cached_property
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ...base.errors import StoreError
 from ...host.ca_file import find_system_trust_store
-from ..errors import StoreError
 from .objects import Item, ObjectStore, Protection, configure_session, make_import_error
 
 

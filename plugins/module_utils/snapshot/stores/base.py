@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Protocol
 
-from ..errors import StoreError
+from ...base.errors import StoreError
 from ..names import SUFFIX, taken_at
 
 MANIFEST_SUFFIX = ".json"

@@ -17,9 +17,9 @@ from itertools import islice
 from pathlib import Path
 from typing import IO, Any
 
+from ...base.errors import InvalidResponseError, RefusedError, StoreError
 from ...host.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
 from ...host.paths import make_directory, remove_file
-from ..errors import InvalidResponseError, RefusedError, StoreError
 from ..manifest import read_manifest
 from ..names import taken_at
 from .base import (

@@ -12,8 +12,8 @@ from functools import cached_property
 from typing import Any, Optional
 from urllib.parse import quote
 
+from ...base.errors import StoreError
 from ...host.untrusted import load_json
-from ..errors import StoreError
 from .objects import Item, ObjectStore, Protection, configure_session, make_import_error
 
 ENDPOINT = "https://storage.googleapis.com"

@@ -14,11 +14,10 @@ from datetime import datetime, timedelta, timezone
 from itertools import islice
 from typing import Any, NamedTuple, Optional
 
-from ...errors import CustodesError
+from ...base.errors import CustodesError, InvalidResponseError, RefusedError, StoreError
 from ...host.ca_file import find_system_trust_store
 from ...host.deadline import finish_in_time
 from ...redaction import Redactor
-from ..errors import InvalidResponseError, RefusedError, StoreError
 from ..manifest import MAX_LENGTH, parse_manifest
 from .base import (
     LOCK,

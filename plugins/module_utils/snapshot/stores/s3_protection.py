@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from datetime import timedelta
 from typing import Any
 
-from ..errors import RefusedError, StoreError
+from ...base.errors import RefusedError, StoreError
 from .s3_client import Bucket, S3Error
 
 _ROUNDING = timedelta(seconds=1)

@@ -16,8 +16,8 @@ from dataclasses import dataclass
 from io import BytesIO
 from typing import Any, TypeVar
 
+from ...base.errors import StoreError
 from ...host.deadline import start_in_thread
-from ..errors import StoreError
 from .s3_client import Bucket, S3Error
 
 PART = 8 * 2**20

@@ -15,10 +15,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import infrastructure
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.infrastructure import Options
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import HttpError, Response
 from lab.pki import Authority

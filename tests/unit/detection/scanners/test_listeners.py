@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, Scan
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.network import Network, Owners
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs import Proc
@@ -21,7 +22,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.signs import get_kind
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sockets import Socket
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 from unit.detection.proc_tree import ID, Tree
 
 TODAY = "2026-07-01"

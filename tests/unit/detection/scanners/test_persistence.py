@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import MAX_FILE_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
@@ -25,7 +26,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
     parse_key_file_patterns,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.units import UNIT
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.detection.tree import PASSWD, Tree

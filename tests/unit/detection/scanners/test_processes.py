@@ -17,11 +17,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, Scan
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs import Proc
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import processes
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.processes import Options
-from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 from lab.processes import wait_for
 from unit.detection.proc_tree import ID, KERNEL_THREAD, Tree
 

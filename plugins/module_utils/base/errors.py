@@ -1,0 +1,196 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The errors that an operator can resolve. Any other exception is a bug and keeps its traceback.
+
+Every message includes the request, the address, the response and the next step.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Optional
+
+from ..text import escape_message
+
+
+class CustodesError(Exception):
+    """An error whose message states the operation, its target, the response, any changes made, and the next step."""
+
+    fields: Mapping[str, bool] = {}
+    """Added to the result of the failed module. A role must decide by these, because a message quotes outside text."""
+
+    def __str__(self) -> str:
+        """Return the message without control characters, because it often quotes a server or a file."""
+        return escape_message(super().__str__())
+
+
+class ConfigError(CustodesError):
+    """A configuration file or one of its options is invalid. The message includes the option and the valid values."""
+
+
+class FileError(CustodesError):
+    """A file cannot be written, read or locked. The message includes the file, the cause and the next step."""
+
+
+class NewerFormatError(FileError):
+    """A later release wrote the file. It is not damaged, so it must not be reset, replaced or deleted."""
+
+
+class ServiceError(CustodesError):
+    """The agent cannot be installed, or its service is not running. The message gives the cause and the next step."""
+
+
+class AlertingError(CustodesError):
+    """An alerting operation failed. The message gives the action, the address, the response and the next step."""
+
+
+class AuditError(CustodesError):
+    """The review or the repair cannot run. The message says what was changed, and what to do next."""
+
+
+class CaError(CustodesError):
+    """A request to a certificate authority failed. The message includes the request, response and the next step."""
+
+
+class ConfigurationError(CustodesError):
+    """A configuration snapshot cannot be taken or used. The message says why, and what to do next."""
+
+
+class DetectionError(CustodesError):
+    """The scan cannot start or cannot store its findings. The message gives the cause and the next step."""
+
+
+class DrillError(CustodesError):
+    """A drill operation failed. The message includes the operation, the record or host, and the next step."""
+
+
+class StoppedError(DrillError):
+    """A drill operation failed, and the stop condition of the fault is met. The drill must not continue."""
+
+    fields = {"stopped": True}  # noqa: RUF012 - the base class declares a read-only mapping
+
+
+class EscrowError(CustodesError):
+    """The escrow snapshot was refused or failed. The message includes the reason and the next step."""
+
+
+class LogsError(CustodesError):
+    """A log pipeline operation failed. The message gives the invalid option, its consequence and the next step."""
+
+
+class HttpError(LogsError):
+    """A backend returned an error. `status` is the HTTP status, and `reason` is a search server's explanation or ""."""
+
+    status = 0
+    reason = ""
+
+
+class ResponseTooLargeError(LogsError):
+    """A backend's response exceeds the size limit. A request for fewer lines may succeed."""
+
+
+class QuorumError(CustodesError):
+    """The quorum recovery was refused or failed. The message includes the reason and the next step."""
+
+
+class RecoveryError(CustodesError):
+    """The recovery is refused or cannot continue. The message includes the reason and the next step."""
+
+
+class RestoredNodeError(CustodesError):
+    """The restored node cannot be started, unsealed or used."""
+
+
+class ContentError(RestoredNodeError):
+    """The content of the snapshot is the cause, so a recovery from this snapshot would fail too."""
+
+
+class SecretsError(CustodesError):
+    """Objects cannot be compared or restored."""
+
+
+class SnapshotError(CustodesError):
+    """A snapshot cannot be used. The message includes its name, the reason and the next step."""
+
+
+class SnapshotCorruptError(SnapshotError):
+    """The data is not a complete and valid Vault Raft snapshot."""
+
+
+class SnapshotMismatchError(SnapshotError):
+    """The snapshot is valid, but it is not the expected one."""
+
+
+class ManifestError(FileError):
+    """One manifest cannot be used. The other snapshots in its store are not affected."""
+
+
+class NewerManifestError(ManifestError, NewerFormatError):
+    """A later release wrote the manifest."""
+
+
+class StoreError(FileError):
+    """A store (a directory or a bucket) cannot be used, or does not have the snapshot."""
+
+
+class InvalidResponseError(StoreError):
+    """A response is invalid or exceeds a limit. If it is a listing, a snapshot can still be requested by name."""
+
+
+class RefusedError(StoreError):
+    """A store denies access, or has archived the object. The same request would be refused again."""
+
+
+class TlsError(CustodesError):
+    """An option is invalid, or a trust store update failed. Not raised when a scanned certificate is invalid."""
+
+
+class VaultError(CustodesError):
+    """Base class for all Vault errors."""
+
+
+class VaultConfigError(VaultError):
+    """An option is invalid, such as a malformed URL, the wrong CA certificate, or a missing credential."""
+
+
+class VaultProxyError(VaultConfigError):
+    """A proxy refused the request, so the status says nothing about the token or the path."""
+
+
+class VaultUnreachableError(VaultError):
+    """There was no usable response: connection refused or lost, timeout, unknown host name, or no leader."""
+
+
+class VaultMissedRestoreError(VaultUnreachableError):
+    """A node still uses the keys from before a restore, which may cut it off from the leader. Restart Vault."""
+
+
+class VaultRateLimitError(VaultUnreachableError):
+    """A rate limit rejected the request before Vault processed it."""
+
+
+class VaultAuthError(VaultError):
+    """Vault refused the login or the token."""
+
+
+class VaultPermissionError(VaultError):
+    """The token is valid, but its policies do not allow the request."""
+
+
+class VaultSealedError(VaultError):
+    """The node is sealed."""
+
+
+class VaultApiError(VaultError):
+    """Vault returned another error.
+
+    Attributes:
+        status: the HTTP status code.
+        errors: Vault's own messages.
+    """
+
+    def __init__(self, message: str, status: int, errors: Optional[Sequence[str]] = None) -> None:
+        super().__init__(message)
+        self.status = status
+        self.errors = list(errors or [])
