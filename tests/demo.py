@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.audit.summary import summarize
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.charts import duration
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.charts import duration
 from lab import Lab, LabError
 from lab.afternoon import run_canary
 from lab.binaries import server

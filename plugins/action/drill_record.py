@@ -11,11 +11,11 @@ from typing import Any
 
 from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill, render_metrics
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import textfile
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import earlier_drill
 
 STATES = ["started", "finished", "aborted", "verified", *earlier_drill.STATES]

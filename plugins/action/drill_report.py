@@ -11,15 +11,15 @@ from typing import Any
 
 from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import explain, new_file, read_regular
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
     render_checked,
     render_html,
     render_markdown,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import explain, new_file, read_regular
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.earlier_drill import warn_about_earlier_names
 
 SPEC: dict[str, dict[str, Any]] = {

@@ -13,7 +13,7 @@ from typing import Any
 from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import HIDDEN
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import HIDDEN
 
 _MAX_OUTPUT_LENGTH = 2000
 

@@ -17,12 +17,12 @@ from ansible.plugins.action import ActionBase
 
 # Ansible loads this plugin before it forks, so these imports are already loaded for the modules that run later.
 from ansible_collections.custodes.security_dr.plugins.action import vault_cluster_info as _in_process  # noqa: F401
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import textfile
-from ansible_collections.custodes.security_dr.plugins.module_utils.options import empty_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import empty_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock, process, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.metrics import render_metrics
-from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor, hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as _client  # noqa: F401
 
 STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.report import page
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
 
 DOCUMENTATION = r"""
 name: comparison_page

@@ -9,13 +9,13 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.versions import check_version
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import (
     damaged_file_error,
     parse_json,
     read_regular,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.versions import check_version
 
 DOCUMENTATION = r"""
 name: drill_cluster_state

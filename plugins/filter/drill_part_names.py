@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import DRILL_PARTS, NEVER
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import DRILL_PARTS, NEVER
 
 DOCUMENTATION = r"""
 name: drill_part_names

@@ -9,8 +9,8 @@ from collections.abc import Callable
 from typing import Any
 
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.results import RESULT_BUILDERS
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import NEVER
 
 DOCUMENTATION = r"""
 name: drill_told

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.audit import kinds
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import duration
-from ansible_collections.custodes.security_dr.plugins.module_utils.report import page
 
 DOCUMENTATION = r"""
 name: lost_window_page

@@ -10,7 +10,7 @@ from typing import Any
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import NEVER, VARIABLES
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER, VARIABLES
 
 DOCUMENTATION = r"""
 name: renamed

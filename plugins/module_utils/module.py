@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
 
 from .base.errors import CustodesError
-from .options import empty_items, empty_options, find_yaml_mistakes
-from .redaction import Redactor, describe_options, list_values, mask_values
-from .renamed import with_earlier_keys
-from .text import escape_message, escape_result
+from .base.module_options import empty_items, empty_options, find_yaml_mistakes
+from .base.redaction import Redactor, describe_options, list_values, mask_values
+from .base.renamed import with_earlier_keys
+from .base.text import escape_message, escape_result
 from .vault.products import variable_names
 
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on

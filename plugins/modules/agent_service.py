@@ -176,9 +176,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired
     DesiredState,
     inline_secrets,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rollout import summarize_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS
 
 # Tests replace the root directory.
 ROOT = "/"

@@ -113,8 +113,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import hide_url
 
 
 def main() -> None:

@@ -138,6 +138,8 @@ from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import (
     CRYPTOGRAPHY_IMPORT_ERROR,
     create_csr,
@@ -145,8 +147,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificat
     parse_certificate,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.providers import open_authority
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import read_regular
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,
     CA_SPEC,

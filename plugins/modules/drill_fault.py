@@ -164,13 +164,13 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, describe_command
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import earlier, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault, systemd_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor, describe_command
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import NEVER, deprecated_aliases
 
 _COMMAND = {"type": "list", "elements": "str", "required": True}
 

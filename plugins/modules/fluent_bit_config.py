@@ -147,9 +147,13 @@ restarted:
 
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import (
+    NEVER,
+    RESULTS,
+    deprecated_aliases,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import NEVER, RESULTS, deprecated_aliases
 
 # The directory that is used as "/". Tests replace it.
 ROOT = "/"

@@ -130,10 +130,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import AGENT_SETTINGS, NEVER, RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import AGENT_SETTINGS, NEVER, RESULTS
 
 
 def main() -> None:

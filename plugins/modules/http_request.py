@@ -92,12 +92,9 @@ from urllib.error import HTTPError
 
 from ansible.module_utils.urls import open_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.deadline import (
-    SlowResponseError,
-    finish_in_time,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import hide_url
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.deadline import SlowResponseError, finish_in_time
 
 
 def main() -> None:

@@ -86,16 +86,14 @@ import os
 from pathlib import Path
 from typing import Any, Optional
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import service_paths
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import new_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Content
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.paths import (
-    discard_tree,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.validation import make_validation_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Content
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import discard_tree
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import shorten_output
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.validation import make_validation_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.text import shorten_output
 
 _MAX_BYTES = 16 * 1024 * 1024
 

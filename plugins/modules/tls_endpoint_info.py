@@ -134,10 +134,10 @@ from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import read_regular
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints as tls
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import IMPORT_ERROR, Bundle
 

@@ -145,8 +145,8 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import NEVER, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.registries import find_registry_bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import (

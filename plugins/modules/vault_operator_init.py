@@ -93,7 +93,7 @@ from contextlib import nullcontext
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import check_unused, reserved_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import check_unused, reserved_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import initialize, is_initialized

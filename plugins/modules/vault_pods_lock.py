@@ -59,9 +59,9 @@ locks:
   sample: [{item: vault-0, path: the Lease vault/vault-recovery, locked: true, other_holder: null, free_bytes: 1024}]
 """
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pods import lock_pods, release_lease
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 
 
 def main() -> None:

@@ -78,9 +78,9 @@ backup_path:
   sample: /vault/data/custodes-backup-20261126T031500Z
 """
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.pods import recover_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 
 
 def main() -> None:

@@ -75,10 +75,10 @@ pods:
 
 from dataclasses import replace
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pods import plan_restart, restart_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 
 
 def main() -> None:

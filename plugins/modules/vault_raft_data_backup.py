@@ -72,6 +72,7 @@ import re
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import QuorumError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import (
     BACKUP_PREFIX,
@@ -79,7 +80,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.direct
     back_up_data,
     wait_until_closed,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS, deprecated_aliases
 
 
 def main() -> None:

@@ -149,7 +149,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.service_paths import is_exposed
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.service_paths import is_exposed
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import find
 

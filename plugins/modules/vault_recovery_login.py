@@ -70,7 +70,7 @@ import json
 import os
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import new_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.login import create_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient

@@ -75,9 +75,9 @@ leases:
   sample: [{path: database/creds/readonly, in_snapshot: 31, revoked: 12, not_revoked: 0}]
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import Postcheck
-from ansible_collections.custodes.security_dr.plugins.module_utils.times import parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.consistency import avoid_standby_reads
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import OPENBAO

@@ -81,6 +81,7 @@ import time
 from contextlib import suppress
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultUnreachableError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.schema import sanitize
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import (
     STOPPING_RISKS,
@@ -88,7 +89,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risk
     find_risks,
     summarize,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.schema import sanitize
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 
 

@@ -47,8 +47,8 @@ import os
 import shlex
 import shutil
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, describe_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor, describe_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import (
     find_cause,
     hide_credentials,

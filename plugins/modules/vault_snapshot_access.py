@@ -120,8 +120,8 @@ secret_id_expires_at:
 import time
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_time, parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.times import format_time, parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 

@@ -180,8 +180,8 @@ key_counts:
 
 from datetime import datetime, timezone
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.selection import LATEST

@@ -10,9 +10,9 @@ from datetime import datetime
 from typing import Any
 
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER, RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.earlier import downgrade, upgrade
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import NEVER, RESULTS, with_earlier_keys
 
 STATES = {
     "begun": "state started",

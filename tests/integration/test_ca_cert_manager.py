@@ -22,8 +22,8 @@ from unittest import mock
 import pytest
 import urllib3
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca import kubernetes_api
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.cert_manager import CertManager, Outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.net import kubernetes_api
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
 from cryptography.hazmat.primitives.serialization import Encoding
 from integration.run_ansible import Ansible, task

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.renamed import VARIABLES
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import VARIABLES
 from lab.drill_records import sample_records
 from lab.playbook import ROOT, Playbook
 from tools.checkout import role_defaults

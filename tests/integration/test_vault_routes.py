@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes import kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.net import kubectl
 from integration.run_ansible import Ansible, task
 from lab.processes import free_port, wait_for
 from lab.vault import VaultCluster

@@ -21,8 +21,8 @@ from typing import Any
 
 import yaml
 from ansible.utils.vars import merge_hash
-from ansible_collections.custodes.security_dr.plugins.module_utils import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from lab.situations import read_rules
 from tools.checkout import ROOT, read_galaxy, role_defaults

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import THRESHOLD
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import privileges
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.locations import (

@@ -26,9 +26,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     StoreError,
     VaultError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.kubernetes_api import KubernetesApi
-from ansible_collections.custodes.security_dr.plugins.module_utils.kubernetes.kubectl import PortForward
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import PRIMARY, SECONDARY, metrics_ready
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import PortForward
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import timestamp

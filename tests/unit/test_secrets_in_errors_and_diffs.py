@@ -25,16 +25,19 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     StoreError,
     VaultError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import mask_command
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
-from ansible_collections.custodes.security_dr.plugins.module_utils.options import find_yaml_mistakes, list_unknown
-from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import (
+    find_yaml_mistakes,
+    list_unknown,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import (
     Redactor,
     find_inline_secrets,
     hide_in_file,
     hide_url,
     looks_like_token,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import mask_command
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import Bucket, make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import _find_aws_credentials

@@ -124,7 +124,7 @@ def test_finds_the_files_to_check() -> None:
 
 @pytest.mark.slow
 def test_module_utils_have_no_circular_or_upward_imports() -> None:
-    """Check both files and packages. `host` imports no other package, because all others depend on `host`."""
+    """Check both files and packages. `base` imports no other package, because all others depend on `base`."""
     utils_directory = PLUGINS / "module_utils"
     files: dict[str, set[str]] = {}
     packages: dict[str, set[str]] = {}
@@ -144,8 +144,8 @@ def test_module_utils_have_no_circular_or_upward_imports() -> None:
         packages.setdefault(package, set()).update(
             target.partition(".")[0] for target in imported_names if target.partition(".")[0] != package
         )
-    assert "host" in packages["detection"]
-    assert packages["host"] == {"base", "renamed"}
+    assert "base" in packages["detection"]
+    assert packages["base"] == set()
     for graph in (files, packages):
         graphlib.TopologicalSorter(graph).prepare()
 

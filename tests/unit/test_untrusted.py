@@ -19,15 +19,15 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts, prometheus
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca import certificates, spire, step_ca
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import (
     DataError,
     load_json,
     parse_timestamp,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca import certificates, spire, step_ca
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Response
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import state
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store, response_limit

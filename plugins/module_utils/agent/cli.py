@@ -42,7 +42,7 @@ def main(
     try:
         return int(options.start(options, os.environ if environ is None else environ, out or sys.stdout))
     except ConfigError as error:
-        from ..redaction import Redactor  # noqa: PLC0415 - a successful run does not need it
+        from ..base.redaction import Redactor  # noqa: PLC0415 - a successful run does not need it
 
         (err or sys.stderr).write(f"custodes {options.command}: {Redactor(None).text(str(error))}\n")
         return EXIT_USAGE
@@ -64,7 +64,7 @@ def _parse_args(argv: Sequence[str]) -> argparse.Namespace:
 def run() -> NoReturn:
     """Run main() and exit immediately: Python's normal shutdown would take 5% of the scan time."""
     # Without this, the first file that the command opens would take the place of a closed standard stream.
-    # Not through host/: this opens the null device.
+    # Not through base/: this opens the null device.
     while (handle := os.open(os.devnull, os.O_RDWR)) <= 2:
         setattr(sys, ("stdin", "stdout", "stderr")[handle], os.fdopen(handle, "w" if handle else "r"))
     os.close(handle)

@@ -12,9 +12,9 @@ import stat
 from collections.abc import Mapping
 from typing import Any, Optional
 
+from ..base.directories import open_directory
 from ..base.errors import ConfigError, FileError
-from ..host.directories import open_directory
-from ..host.files import RENAME_ADVICE, explain, read_json, read_secret
+from ..base.files import RENAME_ADVICE, explain, read_json, read_secret
 
 CREDENTIAL_SUFFIX = "_credential"
 SECRET_OPTIONS = frozenset(
@@ -92,7 +92,7 @@ def _read_credential(directory: str, option: str, name: Any) -> str:
     try:
         value = read_secret(path)
     except OSError as error:
-        from ..redaction import HIDDEN, looks_like_token  # noqa: PLC0415 - a successful run does not need it
+        from ..base.redaction import HIDDEN, looks_like_token  # noqa: PLC0415 - a successful run does not need it
 
         reason = explain(error)
         # The option may hold the secret instead of its name.

@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import FileError, ServiceError
-from ..host.files import explain, is_refusal, new_file, read_own_json
-from ..host.paths import is_masked, open_for_reading
-from ..redaction import find_inline_secrets
+from ..base.files import explain, is_refusal, new_file, read_own_json
+from ..base.paths import is_masked, open_for_reading
+from ..base.redaction import find_inline_secrets
 from . import zipapp
 from .config import CREDENTIAL_SUFFIX, SECRET_OPTIONS
 

@@ -16,9 +16,9 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
 from ..base.errors import ConfigError, CustodesError, FileError
-from ..host.files import new_file, read_regular
-from ..host.untrusted import MAX_BYTES
-from ..renamed import REPORTS, with_earlier_keys
+from ..base.files import new_file, read_regular
+from ..base.renamed import REPORTS, with_earlier_keys
+from ..base.untrusted import MAX_BYTES
 from .client import SOCKET_VARIABLE
 from .config import read_config
 from .version import VERSION
@@ -129,7 +129,7 @@ def _read_config_or_copy(path: str, environ: Mapping[str, str], problems: list[s
                 with new_file(copy) as file:
                     file.write(content)
     except ConfigError as error:
-        from ..redaction import Redactor  # noqa: PLC0415 - a successful run does not need it
+        from ..base.redaction import Redactor  # noqa: PLC0415 - a successful run does not need it
 
         if not os.path.isfile(copy):
             raise

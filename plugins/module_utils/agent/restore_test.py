@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
-from ..text import escape_line
+from ..base.text import escape_line
 from .config import read_config
 
 if TYPE_CHECKING:

@@ -20,8 +20,8 @@ from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import ServiceError
-from ..host.files import explain, new_file
-from ..host.paths import (
+from ..base.files import explain, new_file
+from ..base.paths import (
     discard_tree,
     make_directory,
     open_private_directory,
@@ -29,9 +29,9 @@ from ..host.paths import (
     remove_file,
     set_up_directory,
 )
-from ..host.run_lock import LOCK
-from ..host.untrusted import load_json
-from ..renamed import AGENT_UNITS
+from ..base.renamed import AGENT_UNITS
+from ..base.run_lock import LOCK
+from ..base.untrusted import load_json
 from .desired_state import (
     CONFIG_DIRECTORY,
     PYTHON,

@@ -13,8 +13,8 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
 from ..base.errors import ConfigError, CustodesError
-from ..renamed import RESULTS, with_earlier_keys
-from ..text import escape_line
+from ..base.renamed import RESULTS, with_earlier_keys
+from ..base.text import escape_line
 from .config import read_config, switch_to_directory_owner
 
 if TYPE_CHECKING:

@@ -14,8 +14,9 @@ from pathlib import Path
 from typing import Any, Optional, TextIO
 
 from ..base.errors import ConfigError, CustodesError
-from ..host.files import explain, read_secret
-from ..host.paths import discard_tree, make_directory, make_temporary_directory
+from ..base.files import explain, read_secret
+from ..base.paths import discard_tree, make_directory, make_temporary_directory
+from ..base.text import escape_line
 from ..snapshot import diff
 from ..snapshot.catalog import summarize_stores
 from ..snapshot.fetch import fetch
@@ -23,7 +24,6 @@ from ..snapshot.selection import LATEST, PREVIOUS
 from ..snapshot.stores import open_store
 from ..snapshot.stores.base import Store
 from ..snapshot.stores.metered import MeteredStore
-from ..text import escape_line
 from .config import read_config
 
 CANDIDATES = 3

@@ -10,8 +10,8 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
-from ..renamed import REPORTS, with_earlier_keys
-from ..text import escape_line
+from ..base.renamed import REPORTS, with_earlier_keys
+from ..base.text import escape_line
 from .config import read_config
 from .version import VERSION
 

@@ -25,9 +25,9 @@ from types import ModuleType
 from typing import Optional
 
 from ..base.errors import FileError
-from ..host.files import explain, new_file
-from ..host.paths import open_for_reading
-from ..host.untrusted import load_json
+from ..base.files import explain, new_file
+from ..base.paths import open_for_reading
+from ..base.untrusted import load_json
 
 # This import makes Ansible send the CLI and all its dependencies to the host with every module that imports
 # this file.

@@ -16,8 +16,8 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..base.errors import AlertingError
-from ..options import list_unknown
-from ..redaction import looks_like_token
+from ..base.module_options import list_unknown
+from ..base.redaction import looks_like_token
 from .alertmanager_own import (
     HEARTBEAT_ALERTS,
     build_test_routes,

@@ -21,7 +21,7 @@ from typing import Any, NamedTuple, Optional
 from urllib.parse import quote
 
 from ..base.errors import AlertingError
-from ..host.untrusted import DataError, check_types, check_value_count, load_json
+from ..base.untrusted import DataError, check_types, check_value_count, load_json
 from .alertmanager_own import HEARTBEAT_ALERTS, TEST_LABEL, TEST_SECONDS, encode_receiver
 from .alerts import Alertmanager, Receiver, Send, wait_for
 

@@ -21,15 +21,15 @@ from dataclasses import replace
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..base.directories import Directory, open_directory
 from ..base.errors import AlertingError, FileError
-from ..host.directories import Directory, open_directory
-from ..host.files import explain
-from ..host.owned_files import Change, Content, put, read
-from ..host.paths import discard_tree, remove_empty_directory, set_up_directory
-from ..host.service_paths import is_exposed
-from ..host.untrusted import load_json
-from ..host.validation import make_validation_directory
-from ..redaction import hide_url
+from ..base.files import explain
+from ..base.owned_files import Change, Content, put, read
+from ..base.paths import discard_tree, remove_empty_directory, set_up_directory
+from ..base.redaction import hide_url
+from ..base.service_paths import is_exposed
+from ..base.untrusted import load_json
+from ..base.validation import make_validation_directory
 from .prometheus import Http
 
 SIGNATURE = b"# Written by custodes.security_dr.alertmanager_config,"

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import AlertingError
-from ..host.owned_files import Change
+from ..base.owned_files import Change
 from .alertmanager import Secrets, build_alertmanager_config, describe_exposed_urls, read_minor_version
 from .alertmanager_checks import check_own_values, describe_exposed_secrets
 from .alertmanager_files import AlertmanagerServer, ConfigFiles, format_for_diff, serialize_config

@@ -17,8 +17,8 @@ from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
 from ..base.errors import AlertingError
-from ..host.untrusted import DataError, check_types, check_value_count, load_json
-from ..schema import sanitize
+from ..base.schema import sanitize
+from ..base.untrusted import DataError, check_types, check_value_count, load_json
 from .prometheus import Response
 
 Send = Callable[..., Response]

@@ -18,10 +18,10 @@ from typing import Any
 from urllib.parse import urlencode
 
 from ..base.errors import AlertingError
-from ..host.ca_file import create_tls_context
-from ..host.deadline import finish_in_time
-from ..host.untrusted import DataError, load_json, parse_timestamp, read_response
-from ..redaction import HIDDEN, hide_url
+from ..base.redaction import HIDDEN, hide_url
+from ..base.untrusted import DataError, load_json, parse_timestamp, read_response
+from ..net.ca_file import create_tls_context
+from ..net.deadline import finish_in_time
 
 Response = tuple[int, str]
 """An HTTP status and a body."""

@@ -16,9 +16,9 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Optional
 
+from ..base import service_paths
 from ..base.errors import AlertingError, FileError
-from ..host import service_paths
-from ..host.untrusted import MAX_BYTES
+from ..base.untrusted import MAX_BYTES
 from .prometheus import Rule, parse_duration
 
 try:

@@ -17,7 +17,7 @@ from ipaddress import ip_address, ip_network
 from itertools import groupby, islice
 from typing import IO, Any, Optional
 
-from ..host.untrusted import load_object_at
+from ..base.untrusted import load_object_at
 from . import kinds
 from .cluster import REFUSED
 from .entries import get_object, parse_exact_time

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any
 
-from ..host.deadline import run_within
+from ..net.deadline import run_within
 from .entries import CutLineError, is_raw, parse_entry
 from .sources import Source
 

@@ -17,7 +17,7 @@ from datetime import datetime
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional, Union
 
-from ..host.untrusted import load_object_at
+from ..base.untrusted import load_object_at
 from ..logs.search_queries import MESSAGE_FIELDS
 
 HMAC = re.compile(r"hmac-sha256:[0-9a-f]{64}")

@@ -18,12 +18,12 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..base.errors import AuditError, CustodesError, FileError, NewerFormatError
-from ..host.files import append_line, new_file, read_own_json, write_json
-from ..host.formats import check_format
-from ..host.untrusted import DataError, check_types
+from ..base.files import append_line, new_file, read_own_json, write_json
+from ..base.formats import check_format
+from ..base.text import escape_line
+from ..base.untrusted import DataError, check_types
 from ..recovery.formats import read_record
 from ..snapshot.manifest import known_dependencies, taken_by
-from ..text import escape_line
 from ..vault.client import VaultClient
 from . import access, summary
 from .changes import Timeline, Trust, write_changes

@@ -23,8 +23,8 @@ from typing import IO, Any, NamedTuple, Union
 from urllib.parse import quote, urlencode
 
 from ..base.errors import LogsError, ResponseTooLargeError
-from ..host.input_files import open_input
-from ..host.untrusted import DataError, check_types
+from ..base.input_files import open_input
+from ..base.untrusted import DataError, check_types
 from ..logs.backends import Backend, call_api, validate_backend
 from ..logs.search_queries import MESSAGE_FIELDS
 from .entries import Entry, clean_text, get_object

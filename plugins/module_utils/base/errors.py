@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Optional
 
-from ..text import escape_message
+from .text import escape_message
 
 
 class CustodesError(Exception):

@@ -18,9 +18,9 @@ from datetime import datetime, timedelta, timezone
 from typing import Any, Optional
 
 from ..base.errors import CaError, CustodesError
-from ..host.untrusted import parse_timestamp
+from ..base.untrusted import parse_timestamp
+from ..net.kubernetes_api import KubernetesApi, KubernetesError, build_path, get_condition, get_field
 from ..tls.chain import Bundle, parse_certificates, verify_chain
-from .kubernetes_api import KubernetesApi, KubernetesError, build_path, get_condition, get_field
 
 _GROUP = "cert-manager.io"
 _POLL_SECONDS = 1.0

@@ -15,7 +15,7 @@ from collections.abc import Mapping
 from typing import Any, Optional
 
 from ..base.errors import CaError
-from ..host.untrusted import load_json
+from ..base.untrusted import load_json
 
 try:
     from cryptography.exceptions import InvalidTag

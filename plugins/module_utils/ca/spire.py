@@ -17,7 +17,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
 from ..base.errors import CaError
-from ..host.untrusted import DataError, load_json
+from ..base.untrusted import DataError, load_json
 from .authority import NewRoot
 from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, subject_key_id, to_pem
 from .spire_clients import Agent, Clients, Renewals, format_id, format_names, split_address

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ..base.errors import CaError
-from ..host.deadline import disconnect_after
+from ..net.deadline import disconnect_after
 from .certificates import CRYPTOGRAPHY_IMPORT_ERROR, is_signed_by, read_extension, to_pem
 
 if CRYPTOGRAPHY_IMPORT_ERROR is None:

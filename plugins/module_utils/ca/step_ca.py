@@ -21,10 +21,10 @@ from typing import Any, Optional
 from urllib.parse import quote
 
 from ..base.errors import CaError
-from ..host.ca_file import find_system_trust_store
-from ..host.deadline import finish_in_time
-from ..host.untrusted import DataError, estimate_memory, limit_response, load_json, restrict_session
-from ..tls_errors import explain_certificate_error
+from ..base.untrusted import DataError, estimate_memory, limit_response, load_json, restrict_session
+from ..net.ca_file import find_system_trust_store
+from ..net.deadline import finish_in_time
+from ..net.tls_errors import explain_certificate_error
 from .certificates import describe_issuer
 from .jose import decrypt_key, sign_jwt
 

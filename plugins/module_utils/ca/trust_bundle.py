@@ -16,9 +16,16 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import CaError, TlsError
+from ..net.kubernetes_api import (
+    InvalidResponseError,
+    KubernetesApi,
+    KubernetesError,
+    build_path,
+    get_condition,
+    get_field,
+)
 from ..tls.roots import Root, reject_expired
 from ..tls.store_files import parse_replaceable, reject_unlisted
-from .kubernetes_api import InvalidResponseError, KubernetesApi, KubernetesError, build_path, get_condition, get_field
 
 _TRUST_MANAGER = "trust.cert-manager.io/v1alpha1"
 _BUNDLE_LABEL = "trust.cert-manager.io/bundle"

@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from typing import Any, Optional
 
 from ..base.errors import CaError, VaultApiError
-from ..host.untrusted import DataError, check_types
+from ..base.untrusted import DataError, check_types
 from .authority import NewRoot
 from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, total_lifetime
 

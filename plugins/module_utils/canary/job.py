@@ -14,6 +14,7 @@ from datetime import datetime, timezone
 from typing import Any, Optional
 
 from ..audit.delivery import check_delivery
+from ..base import textfile
 from ..base.errors import (
     ConfigError,
     CustodesError,
@@ -23,10 +24,9 @@ from ..base.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
-from ..host import textfile
-from ..host.deadline import run_within
-from ..host.files import read_own_json, write_json
-from ..host.untrusted import DataError
+from ..base.files import read_own_json, write_json
+from ..base.untrusted import DataError
+from ..net.deadline import run_within
 from ..notify import heartbeat
 from ..vault.client import VaultClient
 from .settings import Settings

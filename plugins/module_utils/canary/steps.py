@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Optional
 
 from ..base.errors import CustodesError, VaultApiError
-from ..host.untrusted import check_types
+from ..base.untrusted import check_types
 from ..vault import auth
 from ..vault.audit import CANARY, MARKER, MARKER_FIELD
 from ..vault.client import VaultClient

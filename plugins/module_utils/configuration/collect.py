@@ -17,9 +17,9 @@ from contextlib import suppress
 from types import SimpleNamespace
 from typing import IO, Any
 
-from ..host.files import explain, new_file, read_regular
-from ..host.input_files import open_input
-from ..host.untrusted import load_json
+from ..base.files import explain, new_file, read_regular
+from ..base.input_files import open_input
+from ..base.untrusted import load_json
 
 VARIABLES = "/etc/custodes/vault-server.json"
 """The options with which the vault_server role has deployed this node."""

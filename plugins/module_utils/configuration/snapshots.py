@@ -24,8 +24,8 @@ from pathlib import Path
 from typing import IO, Any
 
 from ..base.errors import ConfigurationError, CustodesError, FileError
-from ..host.files import new_file, read_json
-from ..host.paths import make_directory, make_temporary_directory
+from ..base.files import new_file, read_json
+from ..base.paths import make_directory, make_temporary_directory
 from ..snapshot.catalog import list_copies, sort_newest_first
 from ..snapshot.manifest import FORMAT
 from ..snapshot.stores import open_store
@@ -81,7 +81,7 @@ def save(stores: Sequence[Mapping[str, Any]], directory: Path, *, check_mode: bo
     now = datetime.now(timezone.utc)
     name, copies, changed = f"configuration-{now:%Y%m%dT%H%M%SZ}.snap", [], False
     warnings: list[str] = []
-    # Not through host/: the file has no name.
+    # Not through base/: the file has no name.
     with tempfile.TemporaryFile(dir=directory) as file:
         try:
             _merge(archives, file)
@@ -136,7 +136,7 @@ def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> di
     for copy in chosen:
         try:
             make_directory(directory)
-            # Not through host/: the file has no name.
+            # Not through base/: the file has no name.
             with tempfile.TemporaryFile(dir=directory) as file:
                 manifest, digest = copy.manifest() or {}, hashlib.sha256()
                 with copy.store.reader(copy.entry.name) as chunks:

@@ -16,11 +16,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, Optional
 
+from ..base.directories import open_directory
 from ..base.errors import DetectionError
-from ..host.directories import open_directory
-from ..host.files import explain, sync_directory
-from ..host.paths import open_or_create_directory, split
-from ..host.untrusted import load_json
+from ..base.files import explain, sync_directory
+from ..base.paths import open_or_create_directory, split
+from ..base.untrusted import load_json
 from .findings import Finding, create_finding, one_line
 from .scan_state import format_utc
 

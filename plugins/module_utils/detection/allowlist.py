@@ -11,18 +11,18 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from ..base import settings
 from ..base.errors import ConfigError
-from ..host import options
 from .findings import Finding, create_finding
 
-ENTRY: Mapping[str, tuple[options.Kind, Any]] = {"rule": (str, ...), "subject": (str, "*")}
+ENTRY: Mapping[str, tuple[settings.Kind, Any]] = {"rule": (str, ...), "subject": (str, "*")}
 """Fields of an entry in the general allowlist: globs for a finding's rule and subject."""
 
 _DATE = re.compile(r"[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])")
 
 
 def read(
-    entries: Any, option_path: str, spec: Mapping[str, tuple[options.Kind, Any]], today: str
+    entries: Any, option_path: str, spec: Mapping[str, tuple[settings.Kind, Any]], today: str
 ) -> tuple[list[dict[str, Any]], list[Finding]]:
     """Validate a list of entries.
 
@@ -40,7 +40,7 @@ def read(
     active_entries, expired = [], []
     for number, raw_entry in enumerate(entries or []):
         name = f"{option_path}[{number}]"
-        entry = options.read(raw_entry, name, {**spec, "reason": (str, ...), "expires": (str, None)})
+        entry = settings.read(raw_entry, name, {**spec, "reason": (str, ...), "expires": (str, None)})
         if not entry["reason"].strip():
             raise ConfigError(f"Allowlist entry '{name}' is missing 'reason'.")
         if entry["expires"] is not None and not _DATE.fullmatch(entry["expires"]):

@@ -16,8 +16,8 @@ from functools import lru_cache
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import DetectionError
-from ..host.files import Name, explain, new_file
-from ..host.untrusted import load_json, parse_timestamp
+from ..base.files import Name, explain, new_file
+from ..base.untrusted import load_json, parse_timestamp
 from .budgets import Budget, LimitExceededError
 from .findings import Finding, create_finding
 from .inventory import Inventory, Reader

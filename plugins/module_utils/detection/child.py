@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any, NoReturn, Optional
 
-from ..host.untrusted import load_json
+from ..base.untrusted import load_json
 
 MAX_RESULT_BYTES = 4 * 1024 * 1024
 """Maximum size of the JSON-encoded results in bytes."""

@@ -10,7 +10,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from ..renamed import REPORTS
+from ..base.renamed import REPORTS
 
 NAME, ROOT_KEY = "memory.json", "memory"
 

@@ -12,7 +12,7 @@ from contextlib import ExitStack, suppress
 from typing import Any, Optional
 
 from ..base.errors import CustodesError, DetectionError, FileError
-from ..host.run_lock import BusyError, locked
+from ..base.run_lock import BusyError, locked
 from ..notify import delivery, spool
 from . import alert_log as alerts
 from . import baseline, earlier_baseline, programs, sweep
@@ -274,7 +274,7 @@ def _build_report(result: ScanResult, scan_state: ScanState, version: str, now: 
 def _write_metrics(settings: Settings, report: dict[str, Any], ended: float) -> None:
     if settings.metrics_file is None:
         return
-    from ..host import textfile  # noqa: PLC0415 - not every host has node_exporter
+    from ..base import textfile  # noqa: PLC0415 - not every host has node_exporter
     from . import metrics  # noqa: PLC0415
 
     textfile.write(settings.metrics_file, metrics.render(report, ended))

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any
 
-from ..host.textfile import Family, render_gauges
-from ..renamed import METRICS
+from ..base.renamed import METRICS
+from ..base.textfile import Family, render_gauges
 from .rules import SEVERITIES
 
 PREFIX = "host_detection_"

@@ -12,11 +12,11 @@ from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import FileError
-from ..host.files import explain, new_file, read_json, write_json
-from ..host.paths import make_directory
+from ..base.files import explain, new_file, read_json, write_json
+from ..base.paths import make_directory
+from ..base.renamed import REPORTS, with_earlier_keys
+from ..base.text import escape_line
 from ..notify.events import SEVERITIES
-from ..renamed import REPORTS, with_earlier_keys
-from ..text import escape_line
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
 MAX_SUMMARY_ITEMS = 10

@@ -161,7 +161,7 @@ def open_parent(root: str, real_path: str, linkers: Iterable[int] = ()) -> tuple
     """
     *directories, name = real_path.split("/")[1:]
     flags = os.O_PATH | os.O_DIRECTORY | os.O_CLOEXEC
-    # Not through host/: O_PATH changes nothing, and the scan must enter the directories of other users.
+    # Not through base/: O_PATH changes nothing, and the scan must enter the directories of other users.
     handle = os.open(root or "/", flags)
     try:
         for directory in directories:

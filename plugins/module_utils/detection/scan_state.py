@@ -28,13 +28,13 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
+from ..base.directories import open_directory
 from ..base.errors import DetectionError, FileError
-from ..host.directories import open_directory
-from ..host.files import Name, explain, is_refusal, new_file
-from ..host.paths import open_for_reading, split
-from ..host.untrusted import load_json
+from ..base.files import Name, explain, is_refusal, new_file
+from ..base.paths import open_for_reading, split
+from ..base.renamed import DETECTION_RULES, EVIDENCE, with_earlier_keys
+from ..base.untrusted import load_json
 from ..notify.events import RULES_OF_ANY_USER
-from ..renamed import DETECTION_RULES, EVIDENCE, with_earlier_keys
 from . import earlier_state
 from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import ConfigError
-from ..host.options import read
+from ..base.settings import read
 from ..notify import delivery
 from . import allowlist
 from .findings import Finding

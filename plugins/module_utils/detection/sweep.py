@@ -12,7 +12,7 @@ from itertools import islice
 from typing import NamedTuple, Optional
 
 from ..base.errors import DetectionError, FileError
-from ..host.files import read_own_json, write_json
+from ..base.files import read_own_json, write_json
 from .baseline import Baseline
 from .inventory import Reader
 from .packages import RPM, Database

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..base.errors import DrillError, FileError
-from ..host.files import read_json
+from ..base.files import read_json
 from .versions import check_version
 
 UNHASHED_FIELDS = ("sha256", "signature")

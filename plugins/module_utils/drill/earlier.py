@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ..renamed import DRILL_PARTS
+from ..base.renamed import DRILL_PARTS
 
 Json = dict[str, Any]
 

@@ -22,10 +22,10 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..base.errors import DrillError, FileError, StoppedError
-from ..host.files import damaged_file_error, explain, is_refusal, parse_json, read_at_most, write_json
-from ..host.paths import open_private_directory, remove_file
-from ..host.untrusted import MAX_BYTES
-from ..renamed import DRILL_PARTS
+from ..base.files import damaged_file_error, explain, is_refusal, parse_json, read_at_most, write_json
+from ..base.paths import open_private_directory, remove_file
+from ..base.renamed import DRILL_PARTS
+from ..base.untrusted import MAX_BYTES
 from . import earlier, watcher
 from .fault_commands import Fault, Run, run_command
 from .kubernetes_fault import kubernetes_fault

@@ -10,11 +10,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
+from ..base.command_output import hide_in_output
 from ..base.errors import DrillError
-from ..command_output import hide_in_output
-from ..host.files import explain
-from ..redaction import describe_command
-from ..text import shorten_output
+from ..base.files import explain
+from ..base.redaction import describe_command
+from ..base.text import shorten_output
 
 TIMEOUT = 120
 """Seconds that one command may run."""

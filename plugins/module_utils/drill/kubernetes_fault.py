@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 from ..base.errors import DrillError
-from ..host.untrusted import DataError, load_json
+from ..base.untrusted import DataError, load_json
 from .fault_commands import REPAIR_FIRST, Fault, Run, describe_failure
 
 _REQUEST_TIMEOUT = "--request-timeout=10s"

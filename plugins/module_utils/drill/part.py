@@ -9,9 +9,9 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Optional
 
-from ..command_output import hide_in_output
-from ..redaction import Redactor
-from ..text import escape_line, shorten_output
+from ..base.command_output import hide_in_output
+from ..base.redaction import Redactor
+from ..base.text import escape_line, shorten_output
 from .earlier import without_earlier_keys
 from .times import format_timestamp
 

@@ -16,14 +16,14 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ..base import playbook_lock, textfile
+from ..base.directories import open_directory
 from ..base.errors import DrillError, FileError
-from ..host import playbook_lock, textfile
-from ..host.directories import open_directory
-from ..host.files import damaged_file_error, explain, parse_json, read_at_most, write_json
-from ..host.paths import remove_file
-from ..host.service_paths import make_work_directory
-from ..host.untrusted import MAX_BYTES
-from ..renamed import DRILL_PARTS
+from ..base.files import damaged_file_error, explain, parse_json, read_at_most, write_json
+from ..base.paths import remove_file
+from ..base.renamed import DRILL_PARTS
+from ..base.service_paths import make_work_directory
+from ..base.untrusted import MAX_BYTES
 from . import chain, earlier
 from .times import format_timestamp, parse_timestamp
 from .versions import SCHEMA_VERSION, check_version

@@ -12,11 +12,11 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Optional
 
+from ..base import charts
+from ..base.charts import Bar, duration
 from ..base.errors import DrillError
-from ..report import charts
-from ..report.charts import Bar, duration
-from ..report.page import Page, svg_markup
-from ..text import escape_markdown, markdown_row
+from ..base.page import Page, svg_markup
+from ..base.text import escape_markdown, markdown_row
 from . import earlier
 from .times import parse_timestamp
 

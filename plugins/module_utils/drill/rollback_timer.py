@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..base.errors import DrillError
-from ..host.files import explain
+from ..base.files import explain
 from .fault_commands import TIMEOUT, Fault, Run, describe_failure
 
 SYSTEMD = Path("/run/systemd/system")

@@ -18,8 +18,8 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import DrillError
-from ..host.files import explain, read_json, write_json
-from ..text import shorten_output
+from ..base.files import explain, read_json, write_json
+from ..base.text import shorten_output
 from . import chain
 from .versions import check_version
 
@@ -91,7 +91,7 @@ class SshSigner:
 
     def _check(self, arguments: Sequence[str], digest: str, signature: str) -> str | None:
         """Return the output of ssh-keygen, or None if it rejects the signature."""
-        # Not through host/: tempfile creates a new file with a random name, and a signature is not a secret.
+        # Not through base/: tempfile creates a new file with a random name, and a signature is not a secret.
         with tempfile.NamedTemporaryFile("w", suffix=".sig") as file:
             file.write(signature)
             file.flush()

@@ -17,9 +17,9 @@ from urllib.parse import urlsplit
 from ..alerting.alerts import MAX_ALERT_LIST_BYTES, Alertmanager, filter_by_labels
 from ..alerting.prometheus import Http
 from ..base.errors import AlertingError, DrillError, StoppedError
-from ..host.deadline import start_in_thread
-from ..redaction import hide_url
-from ..text import escape_line
+from ..base.redaction import hide_url
+from ..base.text import escape_line
+from ..net.deadline import start_in_thread
 
 SPEC: dict[str, dict[str, Any]] = {
     "urls": {"type": "list", "elements": "str", "required": True},

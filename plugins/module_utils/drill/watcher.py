@@ -29,7 +29,7 @@ def start(watch: Callable[[], None]) -> dict[str, Any]:
         # Otherwise, the garbage collector could close an inherited descriptor whose number is in use again.
         gc.freeze()
         # Ansible waits until every process has closed the output of the module.
-        # Not through host/: the null device is not a file that another user can replace.
+        # Not through base/: the null device is not a file that another user can replace.
         null = os.open(os.devnull, os.O_RDWR)
         for descriptor in (0, 1, 2):
             os.dup2(null, descriptor)

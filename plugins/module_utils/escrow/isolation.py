@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from ..base.errors import EscrowError
-from ..host.ports import probe_ports
+from ..net.ports import probe_ports
 
 _TARGET = re.compile(r"\[?([^\[\]]+?)\]?:([0-9]{1,5})")
 

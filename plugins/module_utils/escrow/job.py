@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..base.errors import CustodesError, EscrowError, FileError, SnapshotError
-from ..host.files import new_file
-from ..host.service_paths import is_exposed
+from ..base.files import new_file
+from ..base.service_paths import is_exposed
 from ..snapshot.archive import verify_file
 from ..snapshot.catalog import Copy, isolate_store, list_store, may_affect_one_item
 from ..snapshot.description import describe

@@ -20,10 +20,10 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, Optional
 
+from ..base.directories import Directory, open_path
 from ..base.errors import EscrowError, FileError, VaultError, VaultUnreachableError
-from ..host.directories import Directory, open_path
-from ..host.files import explain, new_file
-from ..host.paths import discard_tree, make_directory, make_temporary_directory, open_file, remove_tree
+from ..base.files import explain, new_file
+from ..base.paths import discard_tree, make_directory, make_temporary_directory, open_file, remove_tree
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.health import read_health

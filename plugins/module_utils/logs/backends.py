@@ -27,11 +27,11 @@ from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import HttpError, LogsError, ResponseTooLargeError
-from ..host.ca_file import create_tls_context
-from ..host.deadline import TIMEOUTS_PER_REQUEST, finish_in_time
-from ..host.input_files import open_input
-from ..host.untrusted import DataError, check_types, check_value_count, load_json, read_response
-from ..redaction import Redactor
+from ..base.input_files import open_input
+from ..base.redaction import Redactor
+from ..base.untrusted import DataError, check_types, check_value_count, load_json, read_response
+from ..net.ca_file import create_tls_context
+from ..net.deadline import TIMEOUTS_PER_REQUEST, finish_in_time
 from .marker import is_marker_line
 from .search_queries import MAX_HITS, find_candidates
 

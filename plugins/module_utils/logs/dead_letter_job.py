@@ -13,14 +13,14 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, NamedTuple, Optional, TextIO
 
+from ..base import textfile
+from ..base.directories import Directory
 from ..base.errors import LogsError
-from ..host import textfile
-from ..host.directories import Directory
-from ..host.files import explain, read_regular
-from ..host.paths import open_private_directory
-from ..host.run_lock import locked
-from ..host.untrusted import MAX_BYTES
-from ..text import escape_line
+from ..base.files import explain, read_regular
+from ..base.paths import open_private_directory
+from ..base.run_lock import locked
+from ..base.text import escape_line
+from ..base.untrusted import MAX_BYTES
 from . import dead_letters, formats, replay
 
 

@@ -19,8 +19,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from ..host.directories import Directory
-from ..host.textfile import Family, render_gauges
+from ..base.directories import Directory
+from ..base.textfile import Family, render_gauges
 
 DIRECTORY = ".rejected"
 """Name of the queue in the storage directory."""

@@ -11,8 +11,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from ..host.files import read_regular
-from ..host.untrusted import MAX_BYTES
+from ..base.files import read_regular
+from ..base.untrusted import MAX_BYTES
 
 
 class Defaults(NamedTuple):

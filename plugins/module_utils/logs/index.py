@@ -16,7 +16,7 @@ from fnmatch import fnmatchcase
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import LogsError
-from ..host.untrusted import DataError
+from ..base.untrusted import DataError
 from . import retention
 from .retention import OWNER, Api
 

@@ -18,20 +18,14 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
+from ..base.acl import read_acl, write_acl
 from ..base.errors import FileError, LogsError
-from ..host.acl import read_acl, write_acl
-from ..host.deadline import finish_in_time
-from ..host.files import explain, new_file
-from ..host.owned_files import NOT_OURS
-from ..host.paths import (
-    discard_tree,
-    is_masked,
-    make_directory,
-    open_for_reading,
-    remove_file,
-)
-from ..host.untrusted import MAX_BYTES, read_response
-from ..host.validation import make_validation_directory
+from ..base.files import explain, new_file
+from ..base.owned_files import NOT_OURS
+from ..base.paths import discard_tree, is_masked, make_directory, open_for_reading, remove_file
+from ..base.untrusted import MAX_BYTES, read_response
+from ..base.validation import make_validation_directory
+from ..net.deadline import finish_in_time
 from .outputs import PRIMARY, SECONDARY
 
 CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str]]

@@ -19,8 +19,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Optional
 
 from ..base.errors import LogsError
-from ..host.ca_file import create_tls_context
-from ..host.input_files import open_input
+from ..base.input_files import open_input
+from ..net.ca_file import create_tls_context
 from .formats import Section
 from .lua import build_lua_filter
 

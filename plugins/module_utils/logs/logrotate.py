@@ -16,8 +16,8 @@ from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
-from ..host.files import explain
-from ..host.paths import open_for_reading
+from ..base.files import explain
+from ..base.paths import open_for_reading
 
 CONFIG = "/etc/logrotate.conf"
 MAX_BYTES = 1_000_000

@@ -16,7 +16,7 @@ import time
 from datetime import datetime, timezone
 
 from ..base.errors import LogsError
-from ..host.paths import open_file
+from ..base.paths import open_file
 
 JOURNAL = "/run/systemd/journal/socket"
 FORMATS = ("plain", "cri")

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ..base.errors import LogsError
-from ..options import list_unknown
-from ..redaction import find_inline_secrets, looks_like_token
+from ..base.module_options import list_unknown
+from ..base.redaction import find_inline_secrets, looks_like_token
 from . import defaults, fluent_bit, kubernetes, listeners, preflight, rotation, s3, snippet
 from .formats import PARSERS_FILE
 from .inputs import UNIT

@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ..base.errors import LogsError
-from ..redaction import find_inline_secrets
+from ..base.redaction import find_inline_secrets
 from .formats import Section
 from .linear_patterns import translate
 from .lua import build_lua_filter, quote

@@ -17,8 +17,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from ..base.directories import Directory
 from ..base.errors import LogsError
-from ..host.directories import Directory
 from . import chunks, dead_letters, formats
 
 ROUND_BYTES = 10_000_000

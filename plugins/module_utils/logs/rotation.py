@@ -24,8 +24,8 @@ from fnmatch import fnmatchcase
 from itertools import combinations, product
 from typing import Any, NamedTuple, Optional
 
+from ..base import service_paths
 from ..base.errors import FileError
-from ..host import service_paths
 from . import inputs, logrotate
 
 SCRIPT = "custodes-rotated.sh"

@@ -14,7 +14,7 @@ from contextlib import suppress
 from typing import Any
 
 from ..base.errors import HttpError, LogsError
-from ..host.untrusted import check_types
+from ..base.untrusted import check_types
 
 MAX_HITS = 100
 FIELDS_PER_QUERY = 200

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from ..base.errors import LogsError
-from ..redaction import find_inline_secrets, looks_like_token
+from ..base.redaction import find_inline_secrets, looks_like_token
 from .formats import Section
 from .lua import build_lua_filter, quote
 from .queues import CONNECTIONS, get_retry_limit

@@ -14,8 +14,9 @@ from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import ConfigError, FileError
-from ..host.options import read
-from . import receivers, transport
+from ..base.settings import read
+from ..net import transport
+from . import receivers
 from .events import SEVERITIES, Event
 from .receivers import Destination
 from .spool import Entry, Spool

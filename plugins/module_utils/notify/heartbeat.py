@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Optional
 
 from ..base.errors import ConfigError
-from . import transport
+from ..net import transport
 
 ATTEMPTS, TIMEOUT = 2, 5.0
 """Number of attempts, and the time limit of each attempt in seconds."""

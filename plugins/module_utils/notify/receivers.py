@@ -19,9 +19,9 @@ from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import ConfigError
-from ..host.options import read
+from ..base.settings import read
+from ..net.transport import parse_url
 from .events import Event
-from .transport import parse_url
 
 MAX_BATCH_EVENTS = 50
 MAX_BODY = 256 * 1024

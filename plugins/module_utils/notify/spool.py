@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ..host.untrusted import load_json
+from ..base.untrusted import load_json
 from .events import RULES_OF_ANY_USER, SEVERITIES, Event
 
 MAX_EVENT_BYTES = 16 * 1024

@@ -22,11 +22,11 @@ from pathlib import Path
 from typing import IO, Any
 from urllib.parse import urlsplit
 
+from ..base.directories import MAX_DEPTH, Directory, copy_owner_and_mode, open_directory
 from ..base.errors import FileError, QuorumError
-from ..host.directories import MAX_DEPTH, Directory, copy_owner_and_mode, open_directory
-from ..host.files import explain
-from ..host.paths import set_permissions
-from ..host.ports import probe_ports
+from ..base.files import explain
+from ..base.paths import set_permissions
+from ..net.ports import probe_ports
 
 DATABASE, PEERS = "vault.db", Path("raft", "peers.json")
 BACKUP_PREFIX, PARTIAL_SUFFIX = "custodes-backup-", ".partial"

@@ -11,9 +11,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from ..base.directories import open_directory
 from ..base.errors import FileError, QuorumError
-from ..host.directories import open_directory
-from ..host.files import explain
+from ..base.files import explain
 from .directory import DATABASE, PEERS, is_in_use
 
 

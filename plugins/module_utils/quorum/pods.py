@@ -16,8 +16,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..base.errors import QuorumError
-from ..kubernetes.kubectl import KubectlError
-from ..kubernetes.statefulset import StatefulSet
+from ..net.kubectl import KubectlError
+from ..vault.statefulset import StatefulSet
 from .directory import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, find_peers
 
 COPY_TIMEOUT = 900.0
@@ -105,7 +105,7 @@ def _inspect_pod(statefulset: StatefulSet, pod: str, path: str) -> dict[str, Any
 
 def _read_peers(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, list[dict[str, Any]]]:
     try:
-        # Not through host/: the file has no name, so no other user can open it. Its secrets are encrypted.
+        # Not through base/: the file has no name, so no other user can open it. Its secrets are encrypted.
         with tempfile.TemporaryFile() as file:
             script = f'cat "$1/{DATABASE}"; printf %s "$2"'
             statefulset.execute(pod, script, path, _END.decode(), output=file, timeout=COPY_TIMEOUT)

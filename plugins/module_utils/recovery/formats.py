@@ -12,9 +12,9 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from ..host.files import damaged_file_error, read_json, read_own_json
-from ..host.formats import check_format
-from ..host.untrusted import DataError, check_types
+from ..base.files import damaged_file_error, read_json, read_own_json
+from ..base.formats import check_format
+from ..base.untrusted import DataError, check_types
 
 JOURNAL_FORMAT, RECORD_FORMAT = 1, 1
 _JOURNAL_FIELDS = ("format", "started_at", "last_at", "runs", "steps")

@@ -15,7 +15,7 @@ import zlib
 from pathlib import Path
 
 from ..base.errors import FileError, RecoveryError
-from ..host.untrusted import DataError, check_types
+from ..base.untrusted import DataError, check_types
 from ..vault.client import VaultClient
 
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")

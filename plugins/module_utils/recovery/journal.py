@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import FileError
-from ..host.files import explain, write_json
-from ..host.paths import remove_file, rename
+from ..base.files import explain, write_json
+from ..base.paths import remove_file, rename
 from .formats import JOURNAL_FORMAT, read_journal
 
 JOURNAL_FILE = "journal.json"

@@ -16,9 +16,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from ..base.errors import FileError, RecoveryError, VaultApiError, VaultError
-from ..host.files import read_own_json, write_json
-from ..host.formats import check_format
-from ..host.untrusted import DataError, check_types
+from ..base.files import read_own_json, write_json
+from ..base.formats import check_format
+from ..base.untrusted import DataError, check_types
 from ..vault.client import VaultClient
 from ..vault.health import read_health
 from .journal import MARKER_FILE

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ..host import textfile
+from ..base import textfile
 
 
 def render_metrics(record: Mapping[str, Any], finished_at: float) -> str:

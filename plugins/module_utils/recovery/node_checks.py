@@ -22,12 +22,12 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from ..base.directories import open_directory
 from ..base.errors import FileError, RecoveryError
-from ..host.deadline import finish_in_time
-from ..host.directories import open_directory
-from ..host.files import explain
-from ..host.untrusted import DataError, check_types
-from ..times import seconds_until
+from ..base.files import explain
+from ..base.times import seconds_until
+from ..base.untrusted import DataError, check_types
+from ..net.deadline import finish_in_time
 from .server_config import ServerConfig, read_config
 from .server_process import ServerProcess, run_as_server
 

@@ -19,11 +19,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Any
 
+from ..base.directories import Directory, open_directory
 from ..base.errors import FileError
-from ..host.directories import Directory, open_directory
-from ..host.files import explain, read_json
-from ..host.formats import check_format
-from ..host.paths import split
+from ..base.files import explain, read_json
+from ..base.formats import check_format
+from ..base.paths import split
 
 FORMAT = 1
 RACE_GRACE_PERIOD = 15.0

@@ -15,8 +15,8 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
-from ..host.deadline import SlowResponseError, convert_parser_errors, finish_in_time
-from ..host.untrusted import load_json, read_response
+from ..base.untrusted import load_json, read_response
+from ..net.deadline import SlowResponseError, convert_parser_errors, finish_in_time
 
 MAX_RESPONSE_BYTES = 64 * 1024
 """Maximum number of bytes to read from a sys/health response."""

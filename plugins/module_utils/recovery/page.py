@@ -12,9 +12,9 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from ..report import charts
-from ..report.charts import Bar, duration
-from ..report.page import Page, svg_markup
+from ..base import charts
+from ..base.charts import Bar, duration
+from ..base.page import Page, svg_markup
 from .report import RECOVERED, list_other_safety_snapshots, step_detail, verdict
 
 REDUNDANCY_STEP = "Tolerates the loss of a node"

@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import FileError, RecoveryError, VaultError
-from ..host.files import explain, read_json, read_regular
-from ..host.paths import rename
-from ..host.untrusted import MAX_BYTES
+from ..base.files import explain, read_json, read_regular
+from ..base.paths import rename
+from ..base.text import escape_line
+from ..base.untrusted import MAX_BYTES
 from ..snapshot.passport import get_passport
-from ..text import escape_line
 from ..vault.client import VaultClient
 from ..vault.cluster import read_settled_cluster
 from ..vault.generate_root import is_allowed

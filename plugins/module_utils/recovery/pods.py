@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Optional
 
-from ..host.untrusted import DataError, load_json
-from ..kubernetes.kubectl import KubectlError
-from ..kubernetes.statefulset import StatefulSet
+from ..base.untrusted import DataError, load_json
+from ..net.kubectl import KubectlError
+from ..vault.statefulset import StatefulSet
 from .node_checks import MAX_AUDIT_DEVICES, STREAMS
 
 _SUFFIX, _HOLDER = "-recovery", "security-dr.custodes/recovery"

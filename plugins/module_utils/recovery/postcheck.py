@@ -10,9 +10,9 @@ from contextlib import contextmanager
 from typing import Any
 
 from ..base.errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
+from ..base.times import parse_time
 from ..snapshot.manifest import known_dependencies
 from ..snapshot.passport import get_passport, is_root_lease_path, secret_leases
-from ..times import parse_time
 from ..vault.failures import NO_BACKEND
 from ..vault.operator import format_errors
 from ..vault.server_log import hide_credentials

@@ -13,10 +13,10 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+from ..base import playbook_lock as lock
 from ..base.errors import RecoveryError
-from ..host import playbook_lock as lock
-from ..host.files import new_file, write_json
-from ..host.service_paths import make_work_directory
+from ..base.files import new_file, write_json
+from ..base.service_paths import make_work_directory
 from .diagnosis import explain_failure
 from .journal import Journal
 from .page import html

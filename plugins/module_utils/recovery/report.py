@@ -11,10 +11,10 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from ..host.user import user_name
-from ..renamed import STEP_DETAILS, with_earlier_keys
+from ..base.renamed import STEP_DETAILS, with_earlier_keys
+from ..base.text import escape_line, escape_markdown, markdown_row
+from ..base.user import user_name
 from ..snapshot.manifest import known_product
-from ..text import escape_line, escape_markdown, markdown_row
 from ..vault.products import VAULT, name_product
 from .formats import RECORD_FORMAT
 from .journal import Journal

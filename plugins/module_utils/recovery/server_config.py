@@ -11,8 +11,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ..host.files import read_regular
-from ..host.untrusted import MAX_BYTES, load_json
+from ..base.files import read_regular
+from ..base.untrusted import MAX_BYTES, load_json
 from ..vault.config_changes import read_settings, read_stanzas
 from ..vault.products import read_variable
 from .server_process import ServerProcess

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from ..base.errors import RecoveryError
-from ..host.untrusted import load_json
+from ..base.untrusted import load_json
 
 _TIMEOUT = 90
 """Seconds until a check is killed, for example on a file system that hangs."""
@@ -64,7 +64,7 @@ def run_as_server(server: ServerProcess, check: Callable[[], Any]) -> Any:
             # The server's user controls this process, so the process must not keep Ansible's file descriptors.
             # That includes the terminal, through which a module's result returns without pipelining.
             os.setsid()
-            # Not through host/: this opens the null device.
+            # Not through base/: this opens the null device.
             null = os.open(os.devnull, os.O_RDWR)
             for handle in {int(entry.name) for entry in Path("/proc/self/fd").iterdir()} - {writer}:
                 os.dup2(null, handle)

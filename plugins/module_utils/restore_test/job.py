@@ -13,16 +13,16 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ..base import textfile
 from ..base.errors import ConfigError, ContentError, CustodesError, FileError, RestoredNodeError, VaultPermissionError
-from ..host import textfile
-from ..host.files import read_own_json, write_json
-from ..host.formats import check_format
-from ..host.options import Kind, read
-from ..host.run_lock import BusyError
+from ..base.files import read_own_json, write_json
+from ..base.formats import check_format
+from ..base.run_lock import BusyError
+from ..base.schema import sanitize
+from ..base.settings import Kind, read
 from ..restored.node import Restored, download, restored_node
 from ..restored.options import NODE_SPEC, NodeOptions
 from ..restored.workspace import workspace
-from ..schema import sanitize
 from ..secrets import compare, objects
 from ..snapshot import manifest as manifests
 from ..snapshot.catalog import isolate_store, iter_valid_copies, list_copies

@@ -24,7 +24,7 @@ from contextlib import ExitStack, suppress
 from typing import Optional
 
 from ..base.errors import RestoredNodeError
-from ..text import shorten_output
+from ..base.text import shorten_output
 
 NO_NAMESPACES = (
     "Nothing was started. Run this as root on Linux, with util-linux and bubblewrap installed. If this host has no "

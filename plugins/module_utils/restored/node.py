@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, Union
 
 from ..base.errors import ContentError, CustodesError, RestoredNodeError, VaultAuthError, VaultError
-from ..host.paths import open_file, open_for_reading, remove_file
+from ..base.paths import open_file, open_for_reading, remove_file
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.download import SNAPSHOT_API
 from ..snapshot.fetch import FetchResult, fetch

@@ -18,7 +18,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from ..base.errors import RestoredNodeError
-from ..host.paths import make_directory, open_private_directory
+from ..base.paths import make_directory, open_private_directory
 from .network import NO_NAMESPACES, Address, Network, drain, parse_address, serve
 
 SYSTEM_PATHS = (

@@ -16,9 +16,9 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from ..base.errors import FileError, RestoredNodeError
-from ..host.files import explain
-from ..host.paths import make_directory, open_file, open_private_directory, remove_tree
-from ..host.run_lock import BusyError
+from ..base.files import explain
+from ..base.paths import make_directory, open_file, open_private_directory, remove_tree
+from ..base.run_lock import BusyError
 
 DISK_FACTOR = 5
 """Disk space as a multiple of the uncompressed data: the download, the server's copies of it, and its database."""
@@ -94,7 +94,7 @@ def _remove(directory: Path) -> None:
         for parent, names, _files in os.walk(directory) if os.geteuid() else ():
             for path in (os.path.join(parent, name) for name in names):
                 if not os.path.islink(path):
-                    # Not through host/: these are this user's own directories, to which the server gave mode 0600.
+                    # Not through base/: these are this user's own directories, to which the server gave mode 0600.
                     os.chmod(path, 0o700)
         remove_tree(directory)
     except OSError as error:

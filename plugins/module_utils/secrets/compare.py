@@ -14,8 +14,8 @@ from itertools import islice
 from typing import Any, NamedTuple, Optional, Protocol
 
 from ..base.errors import SecretsError, VaultApiError, VaultConfigError, VaultPermissionError
-from ..text import escape_line
-from ..times import format_time, parse_time
+from ..base.text import escape_line
+from ..base.times import format_time, parse_time
 from . import objects
 from .objects import ISSUER, KV1, KV2, MOUNT, Collection, State
 

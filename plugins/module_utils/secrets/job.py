@@ -20,7 +20,9 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import CustodesError, SecretsError
-from ..host.files import append_line, new_file, read_own_json, write_json
+from ..base.files import append_line, new_file, read_own_json, write_json
+from ..base.text import escape_line
+from ..base.times import parse_time
 from ..restored.node import download, restored_node
 from ..restored.options import NODE_SPEC, NodeOptions
 from ..restored.workspace import workspace
@@ -29,8 +31,6 @@ from ..snapshot.manifest import taken_by
 from ..snapshot.stores import open_store
 from ..snapshot.stores.base import Store
 from ..snapshot.stores.options import STORES_SPEC
-from ..text import escape_line
-from ..times import parse_time
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name
 from ..vault.health import read_health

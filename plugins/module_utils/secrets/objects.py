@@ -15,8 +15,8 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import VaultApiError
-from ..host.untrusted import DataError, check_types
-from ..times import parse_time
+from ..base.times import parse_time
+from ..base.untrusted import DataError, check_types
 from ..vault.client import VaultClient
 from ..vault.fast_reads import FastReader
 from ..vault.responses import invalid_response_error

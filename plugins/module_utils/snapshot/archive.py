@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import Any, Callable
 
 from ..base.errors import SnapshotCorruptError
-from ..host.untrusted import MAX_TIME, load_json
+from ..base.untrusted import MAX_TIME, load_json
 from .counts import EntryCounter
 
 META, STATE, SUMS, SEALED = "meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed"

@@ -21,7 +21,7 @@ from functools import partial
 from typing import Any
 
 from ..base.errors import FileError, ManifestError, RefusedError, SnapshotCorruptError, StoreError
-from ..host.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
+from ..net.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
 from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
 from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store

@@ -13,8 +13,8 @@ from itertools import islice
 from typing import Any
 
 from ..base.errors import CustodesError, FileError, InvalidResponseError, ManifestError, RefusedError, StoreError
-from ..host.untrusted import DataError, parse_timestamp
-from ..text import escape_line
+from ..base.text import escape_line
+from ..base.untrusted import DataError, parse_timestamp
 from .archive import SnapshotReader
 from .ignored import describe_ignored
 from .names import UNKNOWN_TIME, format_taken_at, time_in_name

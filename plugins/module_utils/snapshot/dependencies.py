@@ -15,8 +15,8 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ..base.errors import VaultError
-from ..schema import MAX_ITEMS, sanitize
-from ..times import parse_time
+from ..base.schema import MAX_ITEMS, sanitize
+from ..base.times import parse_time
 from ..vault.audit import MARKER
 from ..vault.survey import Survey
 from .manifest import DEPENDENCIES

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import FileError, SnapshotError
-from ..host.files import explain
+from ..base.files import explain
 from .catalog import get_time
 from .manifest import read_manifest, verify
 from .names import format_taken_at

@@ -20,9 +20,9 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..base.errors import SnapshotCorruptError
-from ..host.files import explain
-from ..host.paths import open_for_reading
-from ..text import escape_line
+from ..base.files import explain
+from ..base.paths import open_for_reading
+from ..base.text import escape_line
 from .fetch import fetch
 from .manifest import known_dependencies
 from .stores.base import Store

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import FileError, SnapshotCorruptError, SnapshotError, VaultConfigError
-from ..host.files import explain, new_file
-from ..host.paths import make_directory
+from ..base.files import explain, new_file
+from ..base.paths import make_directory
 from ..vault.audit import read_declared_devices
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name

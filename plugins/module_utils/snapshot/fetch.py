@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from ..base.errors import FileError, RefusedError, SnapshotError, StoreError
-from ..host.files import explain, new_file, write_json
+from ..base.files import explain, new_file, write_json
 from .archive import SnapshotInfo, SnapshotReader, verify_file
 from .catalog import (
     Copy,
@@ -360,7 +360,7 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
                 fetched.info = info
                 fetched.changed = read_manifest(path) != manifest
     if check and fetched.info is None and not (manifest or {}).get("passport"):
-        # Not through host/: this opens the null device.
+        # Not through base/: this opens the null device.
         with Path(os.devnull).open("wb") as sink:
             fetched.info = _receive(fetched.copy, path, sink)
         _check_manifest(manifest, fetched.info)

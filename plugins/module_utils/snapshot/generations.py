@@ -12,8 +12,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from ..base.errors import FileError
-from ..host.deadline import start_in_thread
-from ..times import format_time
+from ..base.times import format_time
+from ..net.deadline import start_in_thread
 from .catalog import Copy
 from .passport import get_passport
 from .stores.base import StoredSnapshot

@@ -17,9 +17,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from ..base import textfile
 from ..base.errors import CustodesError, FileError, NewerFormatError, SnapshotError, StoreError, VaultConfigError
-from ..host import textfile
-from ..host.run_lock import BusyError, locked
+from ..base.run_lock import BusyError, locked
 from ..vault import auth
 from ..vault.client import VaultClient
 from ..vault.connection import Connection

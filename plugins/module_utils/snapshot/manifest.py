@@ -16,12 +16,12 @@ from pathlib import Path
 from typing import IO, Any
 
 from ..base.errors import FileError, ManifestError, NewerFormatError, NewerManifestError, SnapshotMismatchError
-from ..host.files import damaged_file_error, parse_json, read_json, write_json
-from ..host.formats import check_format
-from ..host.paths import remove_file
-from ..host.untrusted import DataError, parse_timestamp
-from ..host.user import user_name
-from ..schema import sanitize
+from ..base.files import damaged_file_error, parse_json, read_json, write_json
+from ..base.formats import check_format
+from ..base.paths import remove_file
+from ..base.schema import sanitize
+from ..base.untrusted import DataError, parse_timestamp
+from ..base.user import user_name
 from ..vault.products import OPENBAO, VAULT, detect_product, reports_seal_type
 from .archive import SnapshotInfo, verify_file
 

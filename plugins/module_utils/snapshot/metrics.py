@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from ..host.textfile import Family, render_gauges
+from ..base.textfile import Family, render_gauges
 from .backup import Upload
 from .state import State
 

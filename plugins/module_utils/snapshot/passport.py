@@ -16,8 +16,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import IO, Any
 
-from ..host.untrusted import load_json
-from ..schema import MAX_ITEMS, sanitize
+from ..base.schema import MAX_ITEMS, sanitize
+from ..base.untrusted import load_json
 from .key_check import key_check_value
 
 SCHEMA = {

@@ -9,10 +9,10 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ..base.directories import open_directory
 from ..base.errors import FileError
-from ..host.directories import open_directory
-from ..host.files import explain, read_regular
-from ..host.paths import split
+from ..base.files import explain, read_regular
+from ..base.paths import split
 
 VAULT_CA, STORE_CA = "vault-ca.pem", "store-ca.pem"
 MAX_BUNDLE_BYTES = 4 * 2**20

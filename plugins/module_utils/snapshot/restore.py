@@ -24,7 +24,7 @@ from ..base.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
-from ..host.playbook_lock import is_alive
+from ..base.playbook_lock import is_alive
 from ..vault.audit import SERVER_CONFIG, read_declared_devices
 from ..vault.client import VaultClient
 from ..vault.cluster import read_settled_cluster

@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import FileError
-from ..host.files import read_own_json, write_json
-from ..host.formats import check_format
-from ..host.untrusted import DataError, check_types
+from ..base.files import read_own_json, write_json
+from ..base.formats import check_format
+from ..base.untrusted import DataError, check_types
 from .manifest import check_fields
 from .names import time_in_name
 

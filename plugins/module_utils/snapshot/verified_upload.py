@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from ..base.errors import CustodesError, FileError, SnapshotMismatchError
-from ..host.files import explain
+from ..base.files import explain
 from .archive import SnapshotInfo
 
 _BLOCK_SIZE = 1024 * 1024
@@ -27,7 +27,7 @@ class VerifiedUpload(io.BufferedReader):
     """
 
     def __init__(self, path: Path, info: SnapshotInfo) -> None:
-        # Not through host/: this only reads. Without O_NONBLOCK, a FIFO in place of the file would block the restore.
+        # Not through base/: this only reads. Without O_NONBLOCK, a FIFO in place of the file would block the restore.
         super().__init__(io.FileIO(path, opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK)))
         self._path, self._info = path, info
         self._digests: list[bytes] = []

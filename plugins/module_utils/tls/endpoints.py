@@ -16,9 +16,9 @@ from dataclasses import dataclass, replace
 from typing import Any, Optional
 
 from ..base.errors import TlsError
-from ..host.deadline import disconnect_after
-from ..host.files import read_regular
-from ..host.untrusted import MAX_BYTES
+from ..base.files import read_regular
+from ..base.untrusted import MAX_BYTES
+from ..net.deadline import disconnect_after
 from .chain import Bundle, ChainVerdict, parse_certificates, verify_chain
 
 # Callers check chain.IMPORT_ERROR for missing libraries.

@@ -16,10 +16,10 @@ from contextlib import contextmanager
 from typing import Optional
 
 from ..base.errors import TlsError
-from ..host.files import new_file
-from ..host.owned_files import Content
-from ..host.paths import discard_tree, make_temporary_directory
-from ..host.service_paths import read, resolve
+from ..base.files import new_file
+from ..base.owned_files import Content
+from ..base.paths import discard_tree, make_temporary_directory
+from ..base.service_paths import read, resolve
 from .roots import Root, split_bundle
 from .store_files import MAX_STORE_BYTES, Run, reject_unlisted, scan_certificates
 

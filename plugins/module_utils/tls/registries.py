@@ -16,7 +16,7 @@ from collections.abc import Mapping
 from typing import Any, Optional
 
 from ..base.errors import TlsError
-from ..host.service_paths import read
+from ..base.service_paths import read
 from .store_files import BundleFile, Run, identify
 
 _FILE_NAME = "custodes.crt"

@@ -20,7 +20,7 @@ from datetime import datetime, timezone
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import TlsError
-from ..renamed import RESULTS
+from ..base.renamed import RESULTS
 
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----\s(.*?)-----END CERTIFICATE-----", re.DOTALL)
 _END = b"-----END CERTIFICATE-----"
@@ -143,7 +143,7 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
 def temporary_pem(pem: bytes) -> Iterator[str]:
     """Yield the path of a private copy for OpenSSL, which needs a file. Raises TlsError if it cannot be written."""
     try:
-        # Not through host/: the file is created exclusively, with a random name and mode 0600.
+        # Not through base/: the file is created exclusively, with a random name and mode 0600.
         with tempfile.NamedTemporaryFile(suffix=".pem") as file:
             file.write(pem)
             file.flush()

@@ -15,8 +15,8 @@ import re
 from typing import NamedTuple
 
 from ..base.errors import TlsError
-from ..host.owned_files import Change
-from ..host.service_paths import read, resolve
+from ..base.owned_files import Change
+from ..base.service_paths import read, resolve
 from .store_files import HEADER, MAX_STORE_BYTES, BundleFile, Run, identify, inherit_permissions
 
 _VARIABLES = ("REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS")

@@ -18,8 +18,8 @@ from dataclasses import replace
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import FileError, TlsError
-from ..host.owned_files import Change, Content
-from ..host.service_paths import read, resolve
+from ..base.owned_files import Change, Content
+from ..base.service_paths import read, resolve
 from .roots import Root, split_bundle
 
 MAX_STORE_BYTES = 64 * 1024 * 1024

@@ -15,9 +15,9 @@ from contextlib import suppress
 from typing import NamedTuple, Optional
 
 from ..base.errors import FileError, TlsError
-from ..host.owned_files import Change, Content
-from ..host.paths import remove_empty_directory
-from ..host.service_paths import Permissions, ensure_directory, put, read, resolve
+from ..base.owned_files import Change, Content
+from ..base.paths import remove_empty_directory
+from ..base.service_paths import Permissions, ensure_directory, put, read, resolve
 from .keystore import Keystore
 from .roots import Root, reject_expired, split_bundle
 from .service_environment import Service

@@ -12,8 +12,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
 from ..base.errors import VaultApiError, VaultConfigError
-from ..host.untrusted import DataError, check_types, parse_timestamp
-from ..times import parse_time
+from ..base.times import parse_time
+from ..base.untrusted import DataError, check_types, parse_timestamp
 from .client import VaultClient
 from .responses import invalid_response_error
 

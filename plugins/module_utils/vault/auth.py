@@ -10,9 +10,9 @@ from collections.abc import Callable, Mapping
 from typing import Any, Optional
 
 from ..base.errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
-from ..host.files import explain, read_secret
-from ..host.input_files import open_input
-from ..redaction import Redactor
+from ..base.files import explain, read_secret
+from ..base.input_files import open_input
+from ..base.redaction import Redactor
 from .client import VaultClient, encode_path
 from .products import read_variable
 
@@ -91,7 +91,7 @@ def _find_aws_credentials(profile: Optional[str]) -> tuple[str, str, Optional[st
         ) from error
     from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 
-    from ..command_output import hide_in_output  # noqa: PLC0415
+    from ..base.command_output import hide_in_output  # noqa: PLC0415
 
     try:
         credentials = boto3.session.Session(profile_name=profile).get_credentials()

@@ -31,8 +31,8 @@ from ..base.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
-from ..host.deadline import convert_parser_errors, finish_in_time, require_progress
-from ..host.untrusted import DataError, limit_response, restrict_session
+from ..base.untrusted import DataError, limit_response, restrict_session
+from ..net.deadline import convert_parser_errors, finish_in_time, require_progress
 from .connection import Connection
 from .encoding import CHUNK, decode_chunks
 from .failures import describe_proxy, from_exception, from_response, is_transient

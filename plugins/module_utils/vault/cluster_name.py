@@ -17,7 +17,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from ..base.errors import VaultError
-from ..host.untrusted import DataError, check_types
+from ..base.untrusted import DataError, check_types
 from .client import VaultClient
 from .health import NodeHealth
 

@@ -23,9 +23,9 @@ from ..base.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
-from ..host.deadline import SlowResponseError
-from ..host.untrusted import load_json
-from ..tls_errors import explain_certificate_error
+from ..base.untrusted import load_json
+from ..net.deadline import SlowResponseError
+from ..net.tls_errors import explain_certificate_error
 from .rate_limit import QUOTA_EXCEEDED
 from .server_log import hide_in_server_error
 

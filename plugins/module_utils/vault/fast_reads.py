@@ -16,8 +16,8 @@ from contextlib import suppress
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ..host.deadline import require_progress
-from ..host.untrusted import load_json, read_response
+from ..base.untrusted import load_json, read_response
+from ..net.deadline import require_progress
 from .client import VaultClient, encode_path
 
 MAX_BYTES = 2**20

@@ -20,7 +20,7 @@ from ..base.errors import (
     VaultPermissionError,
     VaultUnreachableError,
 )
-from ..text import shorten_output
+from ..base.text import shorten_output
 from .client import VaultClient
 from .health import PERMANENT_NON_VOTERS, read_autopilot
 from .products import seal_type

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from ..base.errors import CustodesError, VaultConfigError, VaultUnreachableError
-from ..kubernetes.statefulset import StatefulSet
 from .client import VaultClient
 from .cluster import read_cluster, wait_for
 from .operator import unseal
+from .statefulset import StatefulSet
 
 
 def plan_restart(clients: Mapping[str, VaultClient], goal: str, key_shares: Sequence[str]) -> list[str]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from ..times import parse_retry_after
+from ..base.times import parse_retry_after
 
 MAX_WAIT = 90.0
 """Maximum total wait for one request, in seconds. This covers a quota with an interval of one minute."""

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..base.errors import VaultConfigError, VaultUnreachableError
-from ..host.untrusted import DataError, check_types, load_json
+from ..base.untrusted import DataError, check_types, load_json
 
 MAX_RESPONSE_BYTES = 32 * 1024 * 1024
 """Size limit of every response except a snapshot. It is equal to Vault's default limit for a request."""

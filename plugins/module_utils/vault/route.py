@@ -11,9 +11,9 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..base.errors import VaultConfigError, VaultError, VaultUnreachableError
-from ..kubernetes.kubectl import KubectlError, PortForward
-from ..kubernetes.statefulset import make_kubectl, read_statefulset
+from ..net.kubectl import KubectlError, PortForward
 from .connection import Connection
+from .statefulset import make_kubectl, read_statefulset
 
 _ADDRESS = r"(\[[0-9a-fA-F:.]+\]|[\w.-]+):([0-9]{1,5})"
 

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from typing import Any, Optional
 
 from ..base.errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
-from ..host.untrusted import DataError, check_types
-from ..schema import sanitize
+from ..base.schema import sanitize
+from ..base.untrusted import DataError, check_types
 from .client import VaultClient
 from .failures import NO_BACKEND
 

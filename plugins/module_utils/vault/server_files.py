@@ -20,11 +20,11 @@ from contextlib import contextmanager
 from typing import NamedTuple, Optional
 
 from ..base.errors import VaultConfigError
-from ..host.files import explain
-from ..host.owned_files import NOT_OURS, Content, put, read
-from ..host.paths import discard_tree, set_up_directory
-from ..host.validation import make_validation_directory
-from ..redaction import find_inline_secrets, hide_in_file
+from ..base.files import explain
+from ..base.owned_files import NOT_OURS, Content, put, read
+from ..base.paths import discard_tree, set_up_directory
+from ..base.redaction import find_inline_secrets, hide_in_file
+from ..base.validation import make_validation_directory
 from .config_changes import find_harmful_changes, hide_secrets
 
 STAGE = "@STAGE@"

@@ -12,10 +12,10 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 
-from ..command_output import hide_arguments
-from ..host.untrusted import load_json
-from ..redaction import HIDDEN, Redactor, hide_in_file
-from ..schema import sanitize
+from ..base.command_output import hide_arguments
+from ..base.redaction import HIDDEN, Redactor, hide_in_file
+from ..base.schema import sanitize
+from ..base.untrusted import load_json
 
 _CAUSES = (
     (

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from ..base.errors import VaultApiError, VaultUnreachableError
-from ..host.untrusted import DataError, check_types
+from ..base.untrusted import DataError, check_types
 from .client import VaultClient
 from .responses import invalid_response_error
 

@@ -17,12 +17,13 @@ from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import ConfigError, FileError
+from ..base.run_lock import locked
+from ..base.settings import read
+from ..base.untrusted import DataError, check_types, load_json, parse_timestamp
 from ..detection.findings import Finding, Scan, create_finding
 from ..detection.scan_state import ScanState, format_utc
-from ..host.options import read
-from ..host.run_lock import locked
-from ..host.untrusted import DataError, check_types, load_json, parse_timestamp
-from ..notify import delivery, spool, transport
+from ..net import transport
+from ..notify import delivery, spool
 
 MAX_STEP_SECONDS = 60.0
 """Maximum seconds that one run adds to the duration of a failure. The limit excludes this host's own downtime."""

@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
     serialize_config,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Change, Content
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Change, Content
 
 GROUP = grp.getgrgid(os.getgid()).gr_name
 CONFIG = serialize_config({"receivers": [{"name": "first"}]})

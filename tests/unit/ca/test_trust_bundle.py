@@ -11,11 +11,11 @@ from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.kubernetes_api import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.trust_bundle import Destination, TrustBundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import (
     InvalidResponseError,
     KubernetesApi,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.trust_bundle import Destination, TrustBundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import parse_roots
 from unit.tls.test_trust_store import EXPIRED, NEW, OLD
 

@@ -19,13 +19,13 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, detect
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.run_lock import BusyError, locked
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import baseline, job, programs
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import listeners, processes
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.run_lock import BusyError, locked
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Response
 
 pytestmark = pytest.mark.slow
 

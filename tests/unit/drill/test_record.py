@@ -14,11 +14,11 @@ from typing import Any
 
 import jsonschema
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook_lock import Holder, LockHeldError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import JOURNAL, Drill, render_metrics
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import Holder, LockHeldError
 
 START = datetime(2026, 11, 27, 9, tzinfo=timezone.utc)
 SCHEMA = json.loads((Path(__file__).parents[3] / "docs/reference/schemas/drill-record.schema.json").read_text())

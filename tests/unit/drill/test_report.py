@@ -14,6 +14,7 @@ from xml.etree import ElementTree
 
 import jsonschema
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import charts
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
     list_findings,
@@ -23,7 +24,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report 
     timeline,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.times import parse_timestamp
-from ansible_collections.custodes.security_dr.plugins.module_utils.report import charts
 from hypothesis import given
 from hypothesis import strategies as st
 from lab.drill_records import sample_records

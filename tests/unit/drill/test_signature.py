@@ -14,9 +14,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner, TransitSigner
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import write_json
 from lab.drill_records import sample_records
 from tools.checkout import ROOT
 

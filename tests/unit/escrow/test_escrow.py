@@ -19,12 +19,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     FileError,
     SnapshotError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow import job, node
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.isolation import (
     check_isolation,
     format_isolation_warning,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from lab.archives import archive, write_archive

@@ -16,15 +16,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
     ConfigFiles,
     serialize_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import paths, service_paths
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import paths, service_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.directories import (
     Directory,
     RefusedPathError,
     open_directory,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Content
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Content
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import (
     back_up_data,
     delete,

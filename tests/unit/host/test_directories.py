@@ -9,7 +9,7 @@ import os
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import open_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.directories import open_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import directory as raft
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.peers_json import write_peers
 

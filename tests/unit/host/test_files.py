@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import files
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import (
     RESERVED_BYTES,
     new_file,
     read_json,

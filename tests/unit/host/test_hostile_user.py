@@ -18,19 +18,19 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import alert_log
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
-from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.node import temporary_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import (
     files,
     owned_files,
     playbook_lock,
     run_lock,
     textfile,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import alert_log
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.node import temporary_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import append_to_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import JOURNAL_FILE, Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore

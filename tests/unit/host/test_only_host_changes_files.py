@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check that plugins change the file system only through host/, through a descriptor, or with a stated reason."""
+"""Check that plugins change the file system only through base/, through a descriptor, or with a stated reason."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 PLUGINS = Path(__file__).parents[3] / "plugins"
-REASON = "# Not through host/: "
+REASON = "# Not through base/: "
 
 OS_FUNCTIONS = {
     *("chmod", "chown", "lchown", "link", "makedirs", "mkdir", "mkfifo", "mknod", "remove", "removedirs", "rename"),
@@ -62,11 +62,11 @@ def find_unexplained_changes(source: str) -> list[int]:
 
 
 @pytest.mark.slow
-def test_plugins_change_files_only_through_host() -> None:
-    files = [file for file in PLUGINS.rglob("*.py") if file.parent != PLUGINS / "module_utils" / "host"]
+def test_plugins_change_files_only_through_base() -> None:
+    files = [file for file in PLUGINS.rglob("*.py") if file.parent != PLUGINS / "module_utils" / "base"]
     assert len(files) > 100
     found = [f"{file}:{line}" for file in files for line in find_unexplained_changes(file.read_text())]
-    assert found == [], f"Use module_utils/host, or put '{REASON}REASON' in the line above."
+    assert found == [], f"Use module_utils/base, or put '{REASON}REASON' in the line above."
 
 
 @pytest.mark.parametrize(

@@ -16,9 +16,9 @@ from pathlib import Path
 
 import ansible_collections.custodes.security_dr as collection
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock as lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook_lock import (
     Holder,
     LockHeldError,
     acquire,

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.run_lock import LOCK, BusyError, locked
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.run_lock import LOCK, BusyError, locked
 
 
 def test_error_names_the_process_that_holds_the_lock(tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import stat
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.textfile import render_gauges, write
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.textfile import render_gauges, write
 
 
 def test_gauges() -> None:

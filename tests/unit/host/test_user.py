@@ -11,7 +11,7 @@ import pwd
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.user import user_name
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.user import user_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
     FAILED,

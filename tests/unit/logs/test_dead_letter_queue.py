@@ -14,8 +14,8 @@ from typing import Any
 import msgpack
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.directories import Directory, open_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import Directory, open_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import (
     chunks,
     dead_letters,

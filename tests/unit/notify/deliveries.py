@@ -13,8 +13,8 @@ from typing import Any, Optional, Union
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, create_finding
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import HttpError, Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery, spool
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import HttpError, Response
 
 Reply = Union[int, Response, str, Callable[[list[str]], Any]]
 """A status, a Response, "hang", "refuse", or a function of the received event IDs."""

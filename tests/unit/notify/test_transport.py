@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify import transport
+from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from hypothesis import given
 from hypothesis import strategies as st
 from lab.pki import Authority

@@ -14,10 +14,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock as lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import read_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import Holder, LockHeldError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook_lock import Holder, LockHeldError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import (
     INIT_FILE,
     JOURNAL_FILE,

@@ -16,7 +16,7 @@ from typing import Any
 
 import certifi
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.deadline import SlowResponseError
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.deadline import SlowResponseError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import (
     check_origin,
     query_node,

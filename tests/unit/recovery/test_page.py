@@ -14,8 +14,9 @@ from typing import Any
 from xml.etree import ElementTree
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock as lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import read_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.page import MAX_LENGTH, printable
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import process
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import JOURNAL_FILE, Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.page import html
@@ -28,7 +29,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     summary_lines,
     verdict,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import MAX_LENGTH, printable
 from hypothesis import given
 from hypothesis import strategies as st
 

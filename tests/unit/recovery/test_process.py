@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import INIT_FILE, JOURNAL_FILE
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.process import CANARY_STEP, Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (

@@ -18,8 +18,8 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.audit import job as lost_window
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, NewerFormatError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import preflight as quorum
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import marker, node_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal

@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RecoveryError,
     VaultConfigError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import node_checks, server_process
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.diagnosis import explain_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import (
@@ -33,7 +34,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.serv
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_process import ServerProcess
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import DEPENDENCIES
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import SCHEMA
-from ansible_collections.custodes.security_dr.plugins.module_utils.times import parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import (
     find_cause,
     hide_credentials,

@@ -14,14 +14,14 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils import redaction
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import redaction
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     DrillError,
     FileError,
     SnapshotError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json, write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import TransitSigner
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import read_json, write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import backup
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import affects_one_item, list_store

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotError,
     SnapshotMismatchError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import write_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.page import html
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.preflight import PlanInputs, plan

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.watchdog import Watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import HttpError, Response
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import HttpError, Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog.job import Settings
 

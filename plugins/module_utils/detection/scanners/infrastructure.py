@@ -14,9 +14,9 @@ from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional, Union
 
 from ...base.errors import ConfigError
-from ...host.files import read_regular
-from ...host.options import read
-from ...notify import transport
+from ...base.files import read_regular
+from ...base.settings import read
+from ...net import transport
 from ..child import Child
 from ..findings import Finding, Scan, create_finding
 

@@ -15,7 +15,7 @@ from functools import lru_cache
 from typing import Any, NamedTuple, Optional, Union
 
 from ...base.errors import ConfigError
-from ...host.options import Kind, read
+from ...base.settings import Kind, read
 from .. import allowlist
 from ..findings import Finding, Scan, create_finding, one_line
 from ..network import Owners

@@ -19,7 +19,7 @@ from contextlib import suppress
 from itertools import islice
 from typing import Any
 
-from ...host.files import read_regular
+from ...base.files import read_regular
 from ..findings import Scan, create_finding
 from ..routes import open_parent
 

@@ -12,7 +12,7 @@ import stat
 from typing import Any, NamedTuple
 
 from ...base.errors import ConfigError
-from ...host.options import read
+from ...base.settings import read
 from ..inventory import Inventory, Reader, empty_inventory, merge
 from . import accounts, places, privileges, units
 

@@ -18,7 +18,7 @@ from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import ConfigError
-from ...host.options import Kind, read
+from ...base.settings import Kind, read
 from .. import commands
 from ..findings import Finding, Scan, one_line
 from ..network import Owners

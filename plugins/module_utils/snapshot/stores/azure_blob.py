@@ -16,7 +16,7 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ...base.errors import StoreError
-from ...host.ca_file import find_system_trust_store
+from ...net.ca_file import find_system_trust_store
 from .objects import Item, ObjectStore, Protection, configure_session, make_import_error
 
 

@@ -19,7 +19,7 @@ from types import SimpleNamespace
 from typing import IO, Any, Optional
 
 from ...base.errors import ManifestError, StoreError
-from ...host.deadline import start_in_thread
+from ...net.deadline import start_in_thread
 from ..manifest import parse_manifest
 from .base import MANIFEST_SUFFIX, Store, limit_size
 from .objects import make_import_error

@@ -18,8 +18,8 @@ from pathlib import Path
 from typing import IO, Any
 
 from ...base.errors import InvalidResponseError, RefusedError, StoreError
-from ...host.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
-from ...host.paths import make_directory, remove_file
+from ...base.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
+from ...base.paths import make_directory, remove_file
 from ..manifest import read_manifest
 from ..names import taken_at
 from .base import (

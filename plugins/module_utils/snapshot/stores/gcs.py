@@ -13,7 +13,7 @@ from typing import Any, Optional
 from urllib.parse import quote
 
 from ...base.errors import StoreError
-from ...host.untrusted import load_json
+from ...base.untrusted import load_json
 from .objects import Item, ObjectStore, Protection, configure_session, make_import_error
 
 ENDPOINT = "https://storage.googleapis.com"
@@ -105,7 +105,7 @@ class GcsStore(ObjectStore):
         failures: list[Exception] = []
         arguments = {} if is_manifest else {"if_generation_match": 0}
         content_type = "application/json" if is_manifest else "application/octet-stream"
-        # Not through host/: this opens an object in the bucket.
+        # Not through base/: this opens an object in the bucket.
         file = blob.open("wb", self.part_size, content_type=content_type, **arguments, **self._get_limits(failures))
         try:
             yield (upload := _Upload(file, failures))

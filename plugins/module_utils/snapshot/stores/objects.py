@@ -15,9 +15,9 @@ from itertools import islice
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import CustodesError, InvalidResponseError, RefusedError, StoreError
-from ...host.ca_file import find_system_trust_store
-from ...host.deadline import finish_in_time
-from ...redaction import Redactor
+from ...base.redaction import Redactor
+from ...net.ca_file import find_system_trust_store
+from ...net.deadline import finish_in_time
 from ..manifest import MAX_LENGTH, parse_manifest
 from .base import (
     LOCK,

@@ -10,8 +10,8 @@ from functools import partial
 from typing import Any
 
 from ...base.errors import StoreError
-from ...host.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
-from ...host.untrusted import DataError, join_chunks, limit_chunks
+from ...base.untrusted import DataError, join_chunks, limit_chunks
+from ...net.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
 
 MAX_RESPONSE_BYTES = 16 * 1024 * 1024
 """Size limit in bytes. A listing page with 1,000 keys of the maximum length is smaller than 8 MiB."""

@@ -14,8 +14,8 @@ from typing import Any
 from urllib.parse import quote, urlencode
 
 from ...base.errors import ManifestError, RefusedError, StoreError
-from ...host.deadline import SlowResponseError, finish_in_time
-from ...times import seconds_until
+from ...base.times import seconds_until
+from ...net.deadline import SlowResponseError, finish_in_time
 from ..manifest import MAX_LENGTH, parse_manifest
 from ..names import cluster_in_name
 from .base import (

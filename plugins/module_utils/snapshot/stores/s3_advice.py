@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ...tls_errors import explain_certificate_error
+from ...net.tls_errors import explain_certificate_error
 
 _ADVICE = {
     "NoSuchBucket": "Create the bucket, or correct the bucket, region or endpoint_url option.",

@@ -13,13 +13,13 @@ from datetime import datetime
 from functools import partial
 from typing import Any
 
+from ...base.command_output import hide_in_output
 from ...base.errors import InvalidResponseError, ManifestError, RefusedError, StoreError
-from ...command_output import hide_in_output
-from ...host.ca_file import find_system_trust_store
-from ...host.deadline import SlowResponseError
-from ...redaction import Redactor
-from ...text import escape_line
-from ...times import parse_retry_after
+from ...base.redaction import Redactor
+from ...base.text import escape_line
+from ...base.times import parse_retry_after
+from ...net.ca_file import find_system_trust_store
+from ...net.deadline import SlowResponseError
 from .response_limit import limit_responses
 from .s3_advice import get_advice, get_no_response_advice
 

@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from ...host.untrusted import estimate_memory
+from ...base.untrusted import estimate_memory
 from .s3_client import Bucket, S3Error
 
 MAX_PAGES = 10_000

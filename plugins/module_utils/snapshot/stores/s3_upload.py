@@ -17,7 +17,7 @@ from io import BytesIO
 from typing import Any, TypeVar
 
 from ...base.errors import StoreError
-from ...host.deadline import start_in_thread
+from ...net.deadline import start_in_thread
 from .s3_client import Bucket, S3Error
 
 PART = 8 * 2**20

@@ -19,8 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import infrastructure
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.infrastructure import Options
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify import transport
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import HttpError, Response
+from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import HttpError, Response
 from lab.pki import Authority
 from unit.notify.webserver import serving
 

@@ -10,7 +10,7 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-from ..base.errors import FileError
+from .errors import FileError
 from .files import Name, explain
 from .paths import make_directory, open_file
 

@@ -15,9 +15,9 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from typing import IO, TYPE_CHECKING, Any
 
-from ..base.errors import FileError
 from .acl import remove_foreign_acl
 from .directories import Directory, PathName, RefusedPathError, open_directory
+from .errors import FileError
 from .input_files import open_input
 from .paths import open_file, open_for_reading, open_private_directory, split
 from .untrusted import MAX_BYTES, load_json

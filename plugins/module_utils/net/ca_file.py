@@ -8,8 +8,8 @@ from __future__ import annotations
 import os
 import ssl
 
-from .files import read_regular
-from .untrusted import MAX_BYTES
+from ..base.files import read_regular
+from ..base.untrusted import MAX_BYTES
 
 
 def find_system_trust_store() -> str | bool:

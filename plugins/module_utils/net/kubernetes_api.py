@@ -19,9 +19,9 @@ from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
 from ..base.errors import CaError
-from ..host.deadline import finish_in_time
-from ..host.untrusted import DataError, check_encoding, estimate_memory, join_chunks, limit_chunks, load_json
-from ..redaction import HIDDEN
+from ..base.redaction import HIDDEN
+from ..base.untrusted import DataError, check_encoding, estimate_memory, join_chunks, limit_chunks, load_json
+from .deadline import finish_in_time
 
 try:
     import urllib3

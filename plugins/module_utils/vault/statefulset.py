@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from typing import IO, Any, Optional
 
-from .kubectl import REQUEST_TIMEOUT, Kubectl, KubectlError
+from ..net.kubectl import REQUEST_TIMEOUT, Kubectl, KubectlError
 
 _METADATA = {"name": str, "uid": str, "deletionTimestamp": str}
 _CONTAINER = {

@@ -24,7 +24,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import IO
 
-from ..base.errors import FileError
+from .errors import FileError
 from .files import explain, is_refusal
 from .paths import open_file
 from .untrusted import load_json

@@ -10,8 +10,8 @@ import stat
 from dataclasses import dataclass, field
 from typing import NamedTuple, Optional
 
-from ..base.errors import FileError
 from .acl import read_acl, write_acl
+from .errors import FileError
 from .files import explain, new_file, read_at_most
 from .paths import open_for_reading, remove_file
 

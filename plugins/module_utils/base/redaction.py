@@ -15,13 +15,12 @@ import re
 import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import takewhile
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import unquote
 
 from . import secret_patterns as patterns
-from .host.untrusted import load_json
 from .secret_patterns import skip
-from .url_parts import Url
+from .untrusted import load_json
 
 HIDDEN = "(hidden)"
 MIN_SECRET_LENGTH = 4
@@ -33,6 +32,36 @@ _OPAQUE_OPTIONS = _COMMAND_OPTIONS | {"query", "role_id", "config", "validation_
 _RESULT_OPTIONS = {"snapshot", "node_checks", "earlier_plan", "origin_responses", "endpoint_scan", "facts", "detail"}
 """Options that hold the result of another module. There, a key such as ``token`` names a mount or a count."""
 _TEXT_RESULTS = {"msg", "exception", "problem", "problems", "summary", "description", "detail", "instance", "diff"}
+
+
+class Url(NamedTuple):
+    """The parts of a URL, each with its delimiter. Unlike urlsplit, the parser accepts any text."""
+
+    scheme: str
+    user_info: str
+    host: str
+    path: str
+    query: str
+
+    @classmethod
+    def parse(cls, url: str) -> Url:
+        """Split a URL. The scheme is optional, and the password may contain delimiters."""
+        scheme = match[0] if (match := re.match(r"[\w+.-]+://", url)) else ""
+        rest, end = url[len(scheme) :], 0
+        authority = re.split(r"[/?#]", rest)[0]
+        if "@" in rest and not re.fullmatch(patterns.HOST, authority):
+            has_host = "@" in authority and re.fullmatch(patterns.HOST, authority.rpartition("@")[2])
+            end = (authority if has_host else rest).rindex("@") + 1
+        # In user:123/word@host and user:a@b/word@host, the beginning of the password looks like a port or a host.
+        match = re.match(r"[^/?#:\[]*:[^/?#]*/(?![a-z._-]*\d{0,2}/)[^?#]*[^/?#]@", rest)
+        end = max(end, match.end() if match else 0)
+        # In user:a@b#c@host, a part of the password looks like a host with a fragment or a query.
+        if end and re.match(r"[^/?#]*[?#][^=]*@", rest[end:]):
+            end = rest.rindex("@") + 1
+        user_info, rest = rest[:end], rest[end:]
+        host = re.split(r"[/?#]", rest)[0]
+        path = re.split(r"[?#]", rest[len(host) :])[0]
+        return cls(scheme, user_info, host, path, rest[len(host) + len(path) :])
 
 
 def hide_url(url: str) -> str:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ..base.errors import NewerFormatError
+from .errors import NewerFormatError
 from .files import damaged_file_error
 
 

@@ -19,9 +19,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple, Optional
 
-from ..base.errors import FileError
 from . import owned_files
 from .directories import MAX_LINKS, Directory, open_directory, open_path, read_trusted_link
+from .errors import FileError
 from .files import explain
 from .owned_files import Content
 from .paths import make_directory, set_permissions

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Union
 
-from ..base.errors import ConfigError
-from ..renamed import AGENT_SETTINGS
+from .errors import ConfigError
+from .renamed import AGENT_SETTINGS
 
 Kind = Union[type, tuple[type, ...]]
 

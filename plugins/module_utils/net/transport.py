@@ -10,6 +10,7 @@ logs are ignored. Messages never contain the path of a URL, because the path of 
 from __future__ import annotations
 
 import errno
+import io
 import re
 import time
 from collections.abc import Callable, Iterator, Mapping
@@ -17,9 +18,15 @@ from contextlib import closing, contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
 from ..base.errors import ConfigError, CustodesError
-from ..host.files import read_regular
-from ..host.untrusted import read_response
-from .timed_socket import TimedSocket, get_time_left
+from ..base.files import read_regular
+from ..base.untrusted import read_response
+
+if TYPE_CHECKING:
+    import socket
+
+MAX_HEADER_BYTES = 32 * 1024
+"""Size limit of the status line and the headers. The time that http.client needs to parse them can be quadratic."""
+
 
 if TYPE_CHECKING:
     import socket
@@ -36,6 +43,61 @@ _URL = re.compile(r"(https?)://(\[[0-9A-Fa-f:.]{2,45}\]|[A-Za-z0-9._-]{1,253})(?
 _STATUS = re.compile(rb"HTTP/1\.[01] ([2-5][0-9]{2})[ \r\n]")
 _EXPIRED = 10
 """OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED."""
+
+
+class TimedSocket:
+    """A socket for http.client whose calls all share one deadline. Set `in_body` after reading the headers."""
+
+    def __init__(self, sock: socket.socket, deadline: float) -> None:
+        self._sock = sock
+        self._deadline = deadline
+        self._received = 0
+        self.in_body = False
+
+    def sendall(self, data: bytes) -> None:
+        unsent = memoryview(data)
+        while unsent:
+            self._set_timeout()
+            unsent = unsent[self._sock.send(unsent) :]
+
+    def receive(self, buffer: Any) -> int:
+        if self._received >= MAX_HEADER_BYTES and not self.in_body:
+            raise OSError(errno.EPROTO, "HeadersTooLong")
+        self._set_timeout()
+        size = self._sock.recv_into(memoryview(buffer)[: None if self.in_body else MAX_HEADER_BYTES - self._received])
+        self._received += size
+        return size
+
+    def makefile(self, *_arguments: Any) -> io.BufferedReader:
+        return io.BufferedReader(_Reader(self))
+
+    def close(self) -> None:
+        """Do nothing. http.client closes the socket before reading the body; the caller closes it later."""
+
+    def _set_timeout(self) -> None:
+        self._sock.settimeout(get_time_left(self._deadline))
+
+
+class _Reader(io.RawIOBase):
+    def __init__(self, sock: TimedSocket) -> None:
+        super().__init__()
+        self._timed = sock
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        return self._timed.receive(buffer)
+
+
+def get_time_left(deadline: float) -> float:
+    """Return the seconds until a value of `time.monotonic`. Raises socket.timeout if no time is left."""
+    import socket  # noqa: PLC0415
+
+    remaining = deadline - time.monotonic()
+    if remaining <= 0:
+        raise socket.timeout("timed out")
+    return remaining
 
 
 class HttpError(CustodesError):
@@ -159,7 +221,7 @@ def _guard(sock: socket.socket, peer: Url, deadline: float, timeout: float) -> I
     """Enforce the deadline of a TLS connection, convert every error to HttpError, and close the socket."""
     import socket  # noqa: PLC0415
 
-    from ..host.deadline import SlowResponseError, disconnect_after  # noqa: PLC0415 - it imports threading
+    from .deadline import SlowResponseError, disconnect_after  # noqa: PLC0415 - it imports threading
 
     try:
         with disconnect_after(sock, deadline) if peer.scheme == "https" else nullcontext():

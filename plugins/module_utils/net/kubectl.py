@@ -15,10 +15,10 @@ from collections import deque
 from dataclasses import dataclass
 from typing import IO, Any, ClassVar, Optional
 
+from ..base.command_output import hide_in_output
 from ..base.errors import CustodesError
-from ..command_output import hide_in_output
-from ..host.untrusted import DataError, load_json
-from ..text import shorten_output
+from ..base.text import shorten_output
+from ..base.untrusted import DataError, load_json
 
 REQUEST_TIMEOUT = 20.0
 """Seconds for one request, including the time that a credential plugin needs."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import tempfile
 
-from ..base.errors import CustodesError
+from .errors import CustodesError
 from .files import explain
 from .paths import make_temporary_directory
 
