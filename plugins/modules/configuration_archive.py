@@ -83,7 +83,10 @@ plugin_directories:
   sample: [/usr/local/lib/vault-plugins]
 """
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.configuration.collect import DEFAULT_PATHS, collect
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.configuration_files import (
+    DEFAULT_PATHS,
+    collect,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 

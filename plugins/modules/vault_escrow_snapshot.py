@@ -179,8 +179,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed 
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.certificate import CRYPTOGRAPHY_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.job import Request, run
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 
 

@@ -78,8 +78,8 @@ import shlex
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.pods import inspect_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pods import check_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.pods import inspect_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import known_dependencies
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 

@@ -79,7 +79,7 @@ backup_path:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.pods import recover_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.pods import recover_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 
 

@@ -168,8 +168,8 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.nodes import Node
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.preflight import NOTHING, plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.nodes import Node
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.preflight import NOTHING, plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import refusal_reason

@@ -58,7 +58,10 @@ deleted:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import delete, wait_until_closed
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.directory import (
+    delete,
+    wait_until_closed,
+)
 
 
 def main() -> None:

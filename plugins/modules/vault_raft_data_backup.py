@@ -74,7 +74,7 @@ from pathlib import Path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.directory import (
     BACKUP_PREFIX,
     EARLIER_PREFIX,
     back_up_data,

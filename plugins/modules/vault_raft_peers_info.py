@@ -91,7 +91,7 @@ reachable_addresses:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.directory import (
     inspect_data,
     reachable_addresses,
 )

@@ -159,14 +159,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultUnreachableError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import (
     check_audit_stanzas,
     check_lock,
     inspect_target,
     restore,
     verify_expected,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.verified_upload import before_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.verified_upload import before_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for, wait_for_peers
 

@@ -131,13 +131,13 @@ duration:
 
 from datetime import datetime, timedelta, timezone
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import (
     SnapshotFile,
     find_recent,
     prepare_dest,
     take_snapshot,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
 def describe(snapshot: SnapshotFile) -> dict[str, object]:

@@ -148,10 +148,10 @@ key_counts:
 from datetime import datetime, timezone
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import find
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.service_paths import is_exposed
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import find
 
 
 def main() -> None:

@@ -157,14 +157,14 @@ duration:
 
 import os
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,
     CONNECTION_SPEC,
     SecurityDrModule,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 
 OPTIONS = {
     "state_directory": {"type": "path", "default": "/var/lib/custodes/vault-snapshot"},

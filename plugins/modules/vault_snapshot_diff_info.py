@@ -88,6 +88,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.restored.options import NODE_SPEC, NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.restored.workspace import (
@@ -96,9 +97,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.restored.work
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.job import compare_snapshots
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import diff
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 
 
 def _compare(module: SecurityDrModule) -> Mapping[str, Any]:

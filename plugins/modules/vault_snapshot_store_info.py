@@ -84,12 +84,12 @@ stores:
 
 from datetime import datetime, timezone
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.ignored import describe_ignored
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.ignored import describe_ignored
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 
 
 def main() -> None:

@@ -10,8 +10,8 @@ import time
 from datetime import datetime, timezone
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import find
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import find
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import restore
 from integration.test_vault_restore import _client, _read_marker, _write_marker, origin, other  # noqa: F401 - fixtures
 from lab.backup import RECOVERY_ROLE, back_up
 from lab.processes import wait_for

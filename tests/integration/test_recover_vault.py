@@ -16,8 +16,8 @@ from typing import Any
 
 import hvac
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.recovery_kit import write_kit
 from integration.run_ansible import Ansible
 from lab import Lab
 from lab.binaries import server

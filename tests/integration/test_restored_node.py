@@ -20,10 +20,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError, VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.restored.workspace import workspace
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import diff, manifest
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from integration.run_ansible import Ansible
 from lab import Lab, archives

@@ -20,12 +20,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import backup
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import take
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader, verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import Report, run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store, s3_upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store, StoredSnapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, s3_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import Store, StoredSnapshot
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.cloud import SMALL_PART_BYTES
@@ -366,7 +366,7 @@ def test_handles_the_loss_of_the_leader_during_the_download(
             super().feed(data)
 
     with monkeypatch.context() as patch:
-        patch.setattr(backup, "SnapshotReader", KillingReader)
+        patch.setattr(take, "SnapshotReader", KillingReader)
         report = run.run(vault=vault)
     disposable.start()
     disposable.unseal_all()

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import download
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     SnapshotCorruptError,
@@ -22,7 +23,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotMismatchError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive, download, manifest, restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive, manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from integration.run_ansible import Ansible, task

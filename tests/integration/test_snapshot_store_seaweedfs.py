@@ -14,10 +14,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import Store
 from botocore.exceptions import ClientError
 from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, put
 from lab import archives

@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     ManifestError,
@@ -24,9 +25,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     StoreError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store, unlock_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import OPTIONS
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import OPTIONS
 from azure.storage.blob import generate_container_sas
 from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, make_options, put
 from lab import Lab

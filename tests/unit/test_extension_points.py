@@ -9,7 +9,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import SECRET_OPTIONS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import OPTIONS
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import OPTIONS
 
 NO_LOG = {name for options in OPTIONS.values() for name, option in options.items() if option.get("no_log")}
 # These options contain a secret only by mistake, or inside a URL.

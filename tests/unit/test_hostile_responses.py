@@ -27,8 +27,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_listing import list_pages
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import S3Error
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_listing import list_pages
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient

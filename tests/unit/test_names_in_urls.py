@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError, VaultApiError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesError, build_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from unit.vault.fake import FakeVault, errors
 
 

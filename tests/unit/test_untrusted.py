@@ -18,6 +18,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts, prometheus
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import (
     DataError,
@@ -28,9 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.ca import cer
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import state
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store, response_limit
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, response_limit
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as vault_client

@@ -70,9 +70,9 @@ class Snapshot:
             return snapshot_tools.run(options, environ, out)
         if options.store:
             raise ConfigError("--store is only for list, verify, fetch and diff. A backup uses the configured stores.")
+        from ..backup import job  # noqa: PLC0415
+        from ..backup.settings import Settings  # noqa: PLC0415
         from ..notify import heartbeat  # noqa: PLC0415
-        from ..snapshot import job  # noqa: PLC0415
-        from ..snapshot.settings import Settings  # noqa: PLC0415
         from ..vault.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
 
         if HVAC_IMPORT_ERROR is not None:
@@ -114,7 +114,7 @@ class Snapshot:
 
 def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
     """Write the recovery kit, and return the next steps for the operator. Raises ConfigError."""
-    from ..snapshot.recovery_kit import write_kit  # noqa: PLC0415
+    from ..backup.recovery_kit import write_kit  # noqa: PLC0415
 
     try:
         warnings = write_kit(directory, vault, destinations)

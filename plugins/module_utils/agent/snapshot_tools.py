@@ -13,17 +13,17 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional, TextIO
 
+from ..backup import diff
+from ..backup.catalog import summarize_stores
+from ..backup.fetch import fetch
+from ..backup.selection import LATEST, PREVIOUS
 from ..base.errors import ConfigError, CustodesError
 from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
-from ..snapshot import diff
-from ..snapshot.catalog import summarize_stores
-from ..snapshot.fetch import fetch
-from ..snapshot.selection import LATEST, PREVIOUS
-from ..snapshot.stores import open_store
-from ..snapshot.stores.base import Store
-from ..snapshot.stores.metered import MeteredStore
+from ..stores import open_store
+from ..stores.base import Store
+from ..stores.metered import MeteredStore
 from .config import read_config
 
 CANDIDATES = 3

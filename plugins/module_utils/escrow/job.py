@@ -12,17 +12,17 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ..backup.catalog import Copy, isolate_store, list_store, may_affect_one_item
+from ..backup.description import describe
+from ..backup.download import file_name
+from ..backup.verification import verify_copy
 from ..base.errors import CustodesError, EscrowError, FileError, SnapshotError
 from ..base.files import new_file
 from ..base.service_paths import is_exposed
 from ..snapshot.archive import verify_file
-from ..snapshot.catalog import Copy, isolate_store, list_store, may_affect_one_item
-from ..snapshot.description import describe
-from ..snapshot.download import file_name
 from ..snapshot.manifest import Origin, check_fields, known_dependencies, known_seal_type
 from ..snapshot.names import time_in_name
-from ..snapshot.stores.base import Store
-from ..snapshot.verification import verify_copy
+from ..stores.base import Store
 from ..vault.config_changes import read_stanzas
 from ..vault.products import OPENBAO
 from . import isolation

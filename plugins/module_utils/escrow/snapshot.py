@@ -16,10 +16,10 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
+from ..backup.download import take_snapshot
 from ..base.errors import EscrowError
+from ..recovery.restore import restore
 from ..snapshot.archive import SnapshotInfo
-from ..snapshot.download import take_snapshot
-from ..snapshot.restore import restore
 from ..vault import operator
 from ..vault.client import VaultClient
 from ..vault.generate_root import generate_root

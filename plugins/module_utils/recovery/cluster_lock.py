@@ -18,13 +18,13 @@ from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
+from ..backup.catalog import isolate_store
 from ..base.errors import FileError, RecoveryError
 from ..base.schema import sanitize
 from ..base.text import escape_line
-from ..snapshot.catalog import isolate_store
 from ..snapshot.manifest import FORMAT
-from ..snapshot.stores import open_store
-from ..snapshot.stores.base import LOCK, MANIFEST_SUFFIX, Store
+from ..stores import open_store
+from ..stores.base import LOCK, MANIFEST_SUFFIX, Store
 
 EXPIRES_AFTER = timedelta(hours=24)
 """Lifetime of a lock in the snapshot store. An older lock belongs to a previous incident."""

@@ -13,6 +13,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ..backup.catalog import isolate_store, iter_valid_copies, list_copies
+from ..backup.fetch import FetchResult
+from ..backup.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..base import textfile
 from ..base.errors import ConfigError, ContentError, CustodesError, FileError, RestoredNodeError, VaultPermissionError
 from ..base.files import read_own_json, write_json
@@ -25,12 +28,9 @@ from ..restored.options import NODE_SPEC, NodeOptions
 from ..restored.workspace import workspace
 from ..secrets import compare, objects
 from ..snapshot import manifest as manifests
-from ..snapshot.catalog import isolate_store, iter_valid_copies, list_copies
-from ..snapshot.fetch import FetchResult
 from ..snapshot.manifest import known_dependencies
-from ..snapshot.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
-from ..snapshot.stores import open_store
-from ..snapshot.stores.base import Store, get_restore_test_name
+from ..stores import open_store
+from ..stores.base import Store, get_restore_test_name
 from ..vault.secrets import check_secret
 
 STATE_FORMAT = 1

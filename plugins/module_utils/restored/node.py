@@ -22,13 +22,13 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple, Union
 
+from ..backup.download import SNAPSHOT_API
+from ..backup.fetch import FetchResult, fetch
 from ..base.errors import ContentError, CustodesError, RestoredNodeError, VaultAuthError, VaultError
 from ..base.paths import open_file, open_for_reading, remove_file
 from ..snapshot.archive import SnapshotInfo
-from ..snapshot.download import SNAPSHOT_API
-from ..snapshot.fetch import FetchResult, fetch
 from ..snapshot.manifest import known_dependencies, known_product
-from ..snapshot.stores.base import Store
+from ..stores.base import Store
 from ..vault import auth, operator
 from ..vault.client import VaultClient
 from ..vault.config_changes import read_stanzas

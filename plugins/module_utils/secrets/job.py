@@ -19,6 +19,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
+from ..backup.fetch import FetchResult
 from ..base.errors import CustodesError, SecretsError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.text import escape_line
@@ -26,11 +27,10 @@ from ..base.times import parse_time
 from ..restored.node import download, restored_node
 from ..restored.options import NODE_SPEC, NodeOptions
 from ..restored.workspace import workspace
-from ..snapshot.fetch import FetchResult
 from ..snapshot.manifest import taken_by
-from ..snapshot.stores import open_store
-from ..snapshot.stores.base import Store
-from ..snapshot.stores.options import STORES_SPEC
+from ..stores import open_store
+from ..stores.base import Store
+from ..stores.options import STORES_SPEC
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name
 from ..vault.health import read_health

@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.isolat
     format_isolation_warning,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from lab.archives import archive, write_archive
 from unit.snapshot.world import MemoryStore
 

@@ -25,7 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.director
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.directory import (
     back_up_data,
     delete,
     inspect_data,

@@ -33,7 +33,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_c
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.node import temporary_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import append_to_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import JOURNAL_FILE, Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from unit.local_attacker import run_as
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")]

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import OPTIONS, STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import OPTIONS, STORES_SPEC
 from lab import archives
 from unit.modules.runner import Runner, for_vault
 from unit.vault.fake import URL, Answer, FakeVault, Stream, errors, node

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, QuorumError
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.peers_json import write_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.peers_json import write_peers
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.modules.runner import Runner

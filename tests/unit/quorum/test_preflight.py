@@ -9,8 +9,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.nodes import Node, find_node_id
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.preflight import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.nodes import Node, find_node_id
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.preflight import (
     NOTHING,
     RECOVER,
     REJOIN,

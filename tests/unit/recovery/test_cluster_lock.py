@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.clus
     lock_cluster,
     unlock_cluster,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 
 NODES = ["https://vault-1:8200", "https://vault-2:8200"]
 LOCKED = {"item": "vault-1", "path": "/run/l", "locked": True, "other_holder": None, "problem": ""}

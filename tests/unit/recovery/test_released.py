@@ -20,11 +20,11 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.audit import job as lost_window
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, NewerFormatError
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import preflight as quorum
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import marker, node_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.planner import plan_recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.process import Recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import preflight as quorum
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import RECOVERED, RunResult
 from unit.modules.runner import Runner
 from unit.quorum import test_preflight as quorum_nodes

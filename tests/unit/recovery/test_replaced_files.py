@@ -16,7 +16,7 @@ from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotMismatchError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import list_other_safety_snapshots
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import restore
 from lab import archives
 from unit.test_role_comparisons import make_templar
 from unit.vault.fake import URL, FakeVault, errors, node

@@ -14,7 +14,7 @@ import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import restore
 from unit.modules.runner import for_vault
 from unit.recovery.test_replaced_files import CHOSEN, load
 from unit.vault.fake import URL, FakeVault, errors, node

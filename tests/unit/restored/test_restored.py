@@ -11,6 +11,7 @@ from typing import Any, Optional
 from unittest import mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.pruning import delete_snapshots
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigError,
     RestoredNodeError,
@@ -20,8 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test 
 from ansible_collections.custodes.security_dr.plugins.module_utils.restored import sandbox, workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.restored.options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.secrets import compare, objects
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.pruning import delete_snapshots
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 
 
 class Side:

@@ -13,10 +13,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.job import _find_existing
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from botocore.exceptions import ClientError
 from botocore.response import StreamingBody
 from unit.snapshot.test_fetch import add, make_snapshot

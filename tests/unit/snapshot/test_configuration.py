@@ -12,9 +12,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import (
+    configuration_files,
+    configuration_snapshots,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigurationError
-from ansible_collections.custodes.security_dr.plugins.module_utils.configuration import collect, snapshots
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.metered import limit_rate
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.metered import limit_rate
 from pyrage import x25519
 
 IDENTITY = x25519.Identity.generate()
@@ -41,8 +44,8 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
     (tmp_path / "archives").mkdir()
-    monkeypatch.setattr(collect, "_SERVER_DIRECTORIES", [str(etc)])
-    for module in (collect, snapshots):
+    monkeypatch.setattr(configuration_files, "_SERVER_DIRECTORIES", [str(etc)])
+    for module in (configuration_files, configuration_snapshots):
         monkeypatch.setattr(module, "VARIABLES", f"{etc}/options")
     return tmp_path
 
@@ -55,12 +58,14 @@ def build_store(host: Path) -> list[dict[str, Any]]:
 @pytest.mark.parametrize("include_keys", [False, True])
 def test_keys_stay_outside_unless_asked_for_and_a_seal_key_always(host: Path, include_keys: bool) -> None:
     def save(*, check_mode: bool = False) -> bool:
-        collect.collect(f"{host}/archives/vault-1.tar.gz", [f"{host}/etc"], include_keys=include_keys)
-        return bool(snapshots.save(build_store(host), host / "archives", check_mode=check_mode)["changed"])
+        configuration_files.collect(f"{host}/archives/vault-1.tar.gz", [f"{host}/etc"], include_keys=include_keys)
+        return bool(
+            configuration_snapshots.save(build_store(host), host / "archives", check_mode=check_mode)["changed"]
+        )
 
     assert [save(check_mode=True), save(), save(check_mode=True), save()] == [True, True, False, False]
     assert b"certificate" not in b"".join(file.read_bytes() for file in (host / "configuration").iterdir())
-    result = snapshots.fetch(build_store(host), "latest", host / "out")
+    result = configuration_snapshots.fetch(build_store(host), "latest", host / "out")
     files = {file.name: file.read_text() for file in Path(result["path"]).rglob("*") if file.is_file()}
     assert files.keys() == {"server.hcl", "cert", "options", "one", "index.json", *(["tls"] if include_keys else [])}
     assert "SEAL" not in str(files)
@@ -75,22 +80,22 @@ def test_a_host_cannot_write_into_the_files_of_another(host: Path) -> None:
     with tarfile.open(host / "archives/web.tar.gz", "w:gz") as archive:
         archive.addfile(tarfile.TarInfo("../vault-1/index.json"), io.BytesIO())
     with pytest.raises(ConfigurationError, match="invalid path"):
-        snapshots.save(build_store(host), host / "archives", check_mode=False)
+        configuration_snapshots.save(build_store(host), host / "archives", check_mode=False)
 
 
 def test_an_invalid_host_does_not_block_the_others(host: Path) -> None:
-    collect.collect(f"{host}/archives/vault-1.tar.gz", [], include_keys=False)
+    configuration_files.collect(f"{host}/archives/vault-1.tar.gz", [], include_keys=False)
     with tarfile.open(host / "archives/web.tar.gz", "w:gz") as archive:
         for name in ("a", "a/b"):
             archive.addfile(tarfile.TarInfo(name), io.BytesIO())
-    snapshots.save(build_store(host), host / "archives", check_mode=False)
-    result = snapshots.fetch(build_store(host), "latest", host / "out")
+    configuration_snapshots.save(build_store(host), host / "archives", check_mode=False)
+    result = configuration_snapshots.fetch(build_store(host), "latest", host / "out")
     assert (list(result["hosts"]), result["problems"][0][:28]) == (["vault-1"], "The files of web are invalid")
 
 
 def test_nothing_is_stored_without_encryption(host: Path) -> None:
     with pytest.raises(ConfigurationError, match="always encrypted"):
-        snapshots.save([{"type": "filesystem", "path": str(host)}], host / "archives", check_mode=False)
+        configuration_snapshots.save([{"type": "filesystem", "path": str(host)}], host / "archives", check_mode=False)
 
 
 def test_the_bandwidth_limit_gives_little_credit_for_a_pause() -> None:

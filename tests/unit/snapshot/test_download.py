@@ -14,21 +14,21 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
-    FileError,
-    SnapshotCorruptError,
-    VaultPermissionError,
-    VaultUnreachableError,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import download as downloads
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import download as downloads
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import (
     SNAPSHOT_API,
     SnapshotFile,
     file_name,
     find_recent,
     take_snapshot,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    FileError,
+    SnapshotCorruptError,
+    VaultPermissionError,
+    VaultUnreachableError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
     Origin,
     manifest_path,

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import filesystem, open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import StoredSnapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import filesystem, open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import StoredSnapshot
 
 OLD_NAME, NEW_NAME = "vault-20261123T053000Z.snap", "vault-20261124T053000Z.snap"
 DAY = timedelta(days=1)

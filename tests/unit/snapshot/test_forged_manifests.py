@@ -9,9 +9,9 @@ import json
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import find_risks
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from lab import archives
 from unit.modules.runner import Runner
 from unit.recovery.test_preflight import SNAPSHOT, decide, fresh_node

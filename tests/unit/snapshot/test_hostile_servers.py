@@ -14,6 +14,12 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import take
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import affects_one_item, list_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import file_name
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import redaction
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     DrillError,
@@ -23,26 +29,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json, write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import TransitSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import backup
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import affects_one_item, list_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import file_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
     Origin,
     build_manifest,
     parse_manifest,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import time_in_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import Retention
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.settings import Destination
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import (
-    s3_client,
-    s3_listing,
-    s3_preflight,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import is_valid_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import s3_client, s3_listing, s3_preflight
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import is_valid_name
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 from botocore.exceptions import ClientError, HTTPClientError
 from unit.snapshot.test_fetch import DAY, add
@@ -75,11 +71,11 @@ def test_timestamp_in_the_cluster_name_is_ignored() -> None:
 
 
 def test_optional_store_that_hangs_is_abandoned(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(backup, "OPTIONAL_SCAN_SECONDS", 0.01)
+    monkeypatch.setattr(take, "OPTIONAL_SCAN_SECONDS", 0.01)
     store, release = MemoryStore("a"), threading.Event()
     monkeypatch.setattr(store, "list_snapshots", lambda: release.wait(30) and [])
-    upload = backup.Upload(Destination(store, required=False))
-    backup.scan_destinations([upload], NOW)
+    upload = take.Upload(Destination(store, required=False))
+    take.scan_destinations([upload], NOW)
     release.set()
     assert "not complete" in (upload.problem or "")
 
@@ -184,7 +180,7 @@ def test_flag_does_not_remove_the_protection_of_an_own_key_generation() -> None:
         store.add(NOW - days * DAY, passport={"key_generation": generation}, flagged=flag)
         for days, generation, flag in [(9, "old", None), (8, "old", "forged"), (7, "new", None), (1, "new", None)]
     ]
-    upload = backup.Upload(Destination(store, retention=Retention(0, 1, keep_key_generations=True)))
+    upload = take.Upload(Destination(store, retention=Retention(0, 1, keep_key_generations=True)))
     upload.prune(NOW, CLUSTER_ID, names)
     assert upload.pruned == [names[2]]
 

@@ -12,16 +12,16 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.take import Upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.job import _find_existing
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.backup import Upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch, find
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import Retention
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.settings import Destination
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import S3Error
 from unit.snapshot.test_fetch import DAY, add
 from unit.snapshot.world import CLUSTER_ID, NOW, MemoryStore
 from unit.test_untrusted import hostile

@@ -14,11 +14,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import Report
 from lab import archives
 from unit.snapshot.world import NOW, World
 from unit.vault.fake import OTHER, URL, Answer, FakeVault, Stream, errors, node, reset

@@ -15,6 +15,9 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.description import describe
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     SnapshotError,
@@ -31,9 +34,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     markdown,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader, verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.description import describe
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
     MAX_LENGTH,
     Origin,
@@ -46,7 +46,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.mani
     read_manifest,
     write_manifest,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from hypothesis import given
 from hypothesis import strategies as st
 from lab import archives

@@ -17,18 +17,20 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import (
+    configuration_snapshots as configuration,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.pruning import select_expired
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigurationError,
     NewerFormatError,
     RecoveryError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.configuration import snapshots as configuration
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test.job import read_last_report
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import state
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.pruning import select_expired
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import Retention
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from unit.modules.runner import Runner
 from unit.snapshot.test_job import world  # noqa: F401
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import SNAPSHOT_API
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     SnapshotCorruptError,
@@ -20,13 +21,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultSealedError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import SNAPSHOT_API
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path, verify
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import (
     RestoreResult,
     inspect_target,
     restore,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path, verify
 from lab import archives
 from unit.vault.fake import (
     HEALTH,

@@ -10,12 +10,12 @@ from datetime import datetime, timedelta, timezone
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import (
     Retention,
     select_for_deletion,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import StoredSnapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import StoredSnapshot
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -6,9 +6,9 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.backup import Upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import Retention
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.settings import Destination
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.take import Upload
 from unit.snapshot.test_job import DAY, NAME, world  # noqa: F401 - fixture
 from unit.snapshot.world import CLUSTER_ID, NOW, MemoryStore
 

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import list_copies
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import list_copies
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import s3_client, s3_upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import s3_client, s3_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from botocore.exceptions import SSLError
 from botocore.stub import Stubber
 from unit.snapshot.test_s3_store import NAME, NOW, OPTIONS, client, expect_no_object, make_entry, make_store, stub

@@ -15,9 +15,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store, s3_upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, s3_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import (
     Bucket,
     make_client,
     timestamp,

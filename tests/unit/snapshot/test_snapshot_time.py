@@ -9,13 +9,13 @@ import hashlib
 import json
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.description import describe
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import explain_key_shares
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.description import describe
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch, find
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.encrypted import EncryptedStore
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.encrypted import EncryptedStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from lab import archives
 from unit.snapshot.test_fetch import DAY, add
 from unit.snapshot.world import NOW, MemoryStore

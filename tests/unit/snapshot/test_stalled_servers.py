@@ -11,26 +11,26 @@ from contextlib import nullcontext
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import backup
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import take
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.settings import Destination
 from unit.snapshot.test_fetch import make_snapshot
 from unit.snapshot.world import NOW, MemoryStore
 
 
 @pytest.fixture
 def release(monkeypatch: pytest.MonkeyPatch) -> Iterator[threading.Event]:
-    monkeypatch.setattr(backup, "OPTIONAL_WAIT_SECONDS", 0.01)
+    monkeypatch.setattr(take, "OPTIONAL_WAIT_SECONDS", 0.01)
     event = threading.Event()
     yield event
     event.set()
 
 
-def store_everywhere(*uploads: backup.Upload) -> None:
+def store_everywhere(*uploads: take.Upload) -> None:
     data = make_snapshot(1)
     chunks = [data[start : start + 4] for start in range(0, len(data), 4)]
     leader = Mock(download=Mock(return_value=nullcontext(chunks)))
-    backup.store_snapshot(leader, Origin("prod"), uploads, NOW, 1, Mock(return_value={"sha256": "0"}), False)
+    take.store_snapshot(leader, Origin("prod"), uploads, NOW, 1, Mock(return_value={"sha256": "0"}), False)
 
 
 @pytest.mark.parametrize("step", ["on_write", "checksum"])
@@ -38,8 +38,8 @@ def store_everywhere(*uploads: backup.Upload) -> None:
 def test_stalled_optional_upload_is_abandoned(release: threading.Event, step: str) -> None:
     stalled = MemoryStore("b")
     setattr(stalled, step, lambda: release.wait(10) or release.set() or True)
-    required = backup.Upload(Destination(MemoryStore("a")))
-    optional = backup.Upload(Destination(stalled, required=False))
+    required = take.Upload(Destination(MemoryStore("a")))
+    optional = take.Upload(Destination(stalled, required=False))
     store_everywhere(required, optional)
     release.set()
     optional.join()
@@ -51,14 +51,14 @@ def test_stalled_optional_upload_is_abandoned(release: threading.Event, step: st
 def test_slow_required_upload_is_awaited(release: threading.Event) -> None:
     store = MemoryStore("a")
     store.on_write = lambda: release.wait(0.5) or release.set()
-    upload = backup.Upload(Destination(store))
+    upload = take.Upload(Destination(store))
     store_everywhere(upload)
     assert upload.verified
 
 
 @pytest.mark.parametrize("required", [True, False])
 def test_only_optional_maintenance_is_abandoned(release: threading.Event, required: bool) -> None:
-    upload = backup.Upload(Destination(MemoryStore("a"), required=required))
+    upload = take.Upload(Destination(MemoryStore("a"), required=required))
     upload.maintain(lambda: release.wait(0.1 if required else 30))
     assert bool(upload.prune_problem) == bool(upload.warnings) == (not required)
 
@@ -68,12 +68,12 @@ def test_only_optional_maintenance_is_abandoned(release: threading.Event, requir
 def test_optional_upload_cannot_pause_the_download_for_a_required_one(
     monkeypatch: pytest.MonkeyPatch, has_required: bool
 ) -> None:
-    monkeypatch.setattr(backup, "OPTIONAL_PAUSE_SECONDS", 0.01, raising=False)
+    monkeypatch.setattr(take, "OPTIONAL_PAUSE_SECONDS", 0.01, raising=False)
     resume = threading.Event()
     store = MemoryStore("b")
     store.on_write = lambda: resume.wait(5 if has_required else 0.5) or resume.set()
-    required = [backup.Upload(Destination(MemoryStore("a")))] if has_required else []
-    optional = backup.Upload(Destination(store, required=False))
+    required = [take.Upload(Destination(MemoryStore("a")))] if has_required else []
+    optional = take.Upload(Destination(store, required=False))
     store_everywhere(optional, *required)
     resume.set()
     optional.join()

@@ -18,28 +18,28 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state, take
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import (
+    affects_one_item,
+    list_store,
+    summarize_stores,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.generations import read_generations
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.not_found import describe_not_found
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     FileError,
     SnapshotMismatchError,
     StoreError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import backup, state
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import (
-    affects_one_item,
-    list_store,
-    summarize_stores,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch, find
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.generations import read_generations
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.not_found import describe_not_found
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import is_valid_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_upload import is_stored
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import is_valid_name
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import S3Error
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_upload import is_stored
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from botocore.response import StreamingBody
 from lab import archives
@@ -109,12 +109,12 @@ def run_day(host: World, keys: int) -> str:
 
 @pytest.mark.parametrize("step", ["prune", "finish"])
 def test_aborted_run_remembers_every_copy(world: World, monkeypatch: pytest.MonkeyPatch, step: str) -> None:  # noqa: F811
-    def abort(upload: backup.Upload, *_arguments: Any) -> None:
+    def abort(upload: take.Upload, *_arguments: Any) -> None:
         upload.join()
         if step == "prune" or upload.label == "b":
             raise SystemExit
 
-    monkeypatch.setattr(backup.Upload, step, abort)
+    monkeypatch.setattr(take.Upload, step, abort)
     with pytest.raises(SystemExit):
         world.run()
     assert set(state.load(Path(world.config()["state_directory"])).own_snapshots) == {"a", "b"}

@@ -12,10 +12,10 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import Report, run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import StoredSnapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import StoredSnapshot
 from unit.vault.fake import URL, FakeVault
 
 NOW = datetime(2026, 11, 24, 2, 0, tzinfo=timezone.utc)

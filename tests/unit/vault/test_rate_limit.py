@@ -10,7 +10,7 @@ from contextlib import suppress
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError, VaultRateLimitError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import make_client
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from botocore.awsrequest import AWSResponse

@@ -1,0 +1,434 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""List the snapshots in one or more stores."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta, timezone
+from itertools import islice
+from typing import Any
+
+from ..base.errors import CustodesError, FileError, InvalidResponseError, ManifestError, RefusedError, StoreError
+from ..base.text import escape_line
+from ..base.untrusted import DataError, parse_timestamp
+from ..snapshot.archive import SnapshotReader
+from ..snapshot.names import UNKNOWN_TIME, format_taken_at, time_in_name
+from ..stores.base import Store, StoredSnapshot, check_name
+from .ignored import describe_ignored
+from .restore_tests import read_restore_test
+
+MAX_CLOCK_SKEW = timedelta(days=1)
+"""A snapshot dated further in the future than this indicates an incorrect clock."""
+
+MAX_UNREADABLE_MANIFESTS = 3
+"""This many consecutive unreadable manifests indicate a problem with the store itself."""
+
+MAX_NAME_DELAY = timedelta(minutes=5)
+"""An operator can choose a snapshot's name. The time in that name may be at most this much later than the snapshot."""
+
+_MAX_COMPARED = 20
+"""Maximum number of manifests or tar headers to read in each search for an older or a newer snapshot."""
+
+_MAX_REASON_LENGTH = 1000
+"""Maximum number of characters to keep from the ``flagged`` field of a manifest."""
+
+
+@dataclass(frozen=True)
+class Copy:
+    """A snapshot in one of the stores. `listing` contains all snapshots in that store, newest first."""
+
+    store: Store
+    entry: StoredSnapshot
+    listing: Sequence[StoredSnapshot] = field(default=(), compare=False, repr=False)
+
+    def manifest(self) -> dict[str, Any] | None:
+        """Return the manifest of the snapshot. Set ``flagged`` if the snapshot is older than the time in its name.
+
+        Raises FileError.
+        """
+        try:
+            check_name(self.entry.name)
+        except StoreError as error:
+            raise ManifestError(str(error)) from error
+        with isolate_store(self.store):
+            return flag_if_misdated(self.entry, self.store.read_manifest(self.entry.name))
+
+    def compared_manifest(self) -> dict[str, Any] | None:
+        """Return the result of `manifest`, and also flag this snapshot if it duplicates an outdated one.
+
+        The original is outdated if a snapshot dated between the two has a higher Raft index. This check needs extra
+        requests, but it detects a duplicate even if its manifest was edited to match the new name. Raises FileError.
+        """
+        manifest = self.manifest()
+        if manifest is None or manifest.get("flagged"):
+            return manifest
+        reason = self.describe_repetition(manifest.get("sha256"), manifest.get("index") or 0)
+        return {**manifest, "flagged": reason} if reason else manifest
+
+    def describe_repetition(self, sha256: str | None, index: int) -> str | None:
+        """Return the reason to flag the snapshot if its checksum and index show that it is an outdated copy, or None.
+
+        The other fields of the manifest are ignored, because the writer of a copy can edit them.
+        """
+        same_size = (entry for entry in self.listing if sha256 and entry.size == self.entry.size)
+        originals = [entry for entry, other in self._read_older(same_size) if other.get("sha256") == sha256]
+        if not originals:
+            return None
+        for entry, other in self._read_older(self.listing):
+            if entry.taken_at > originals[-1].taken_at and (other.get("index") or 0) > index:
+                return (
+                    f"it is a copy of the older snapshot {originals[-1].name}, and {entry.name} has a higher Raft index"
+                )
+        return None
+
+    def find_higher_index(self, index: int) -> str | None:
+        """Return the name of a snapshot taken shortly before this one, with a Raft index above `index`, or None."""
+        for entry, other in self._read_older(self.listing):
+            # Ignore escrow snapshots. The seal migration increases their index, so a higher index is normal.
+            if not other.get("escrow_of") and (other.get("index") or 0) > index:
+                return entry.name
+        return None
+
+    def _read_older(self, entries: Iterable[StoredSnapshot]) -> Iterator[tuple[StoredSnapshot, dict[str, Any]]]:
+        older = (
+            entry for entry in entries if entry.has_manifest and UNKNOWN_TIME < entry.taken_at < self.entry.taken_at
+        )
+        for entry in islice(older, _MAX_COMPARED):
+            try:
+                manifest = Copy(self.store, entry).manifest()
+            except FileError as error:
+                if affects_one_item(error):
+                    continue
+                return
+            if manifest is not None and not manifest.get("flagged"):
+                yield entry, manifest
+
+
+def flag_if_misdated(entry: StoredSnapshot, manifest: dict[str, Any] | None) -> dict[str, Any] | None:
+    """Return the manifest. Set ``flagged`` if the manifest shows that the snapshot is older than `entry` claims."""
+    if manifest is None:
+        return None
+    if manifest.get("flagged"):
+        # Escape and shorten the reason: messages quote it, and anyone who can write to the store can set it.
+        return {**manifest, "flagged": escape_line(manifest["flagged"][:_MAX_REASON_LENGTH])}
+    original_name = manifest.get("name") or entry.name
+    tolerance = MAX_NAME_DELAY if original_name == entry.name else timedelta(0)
+    recorded = _get_recorded_time(manifest)
+    if recorded is None or entry.taken_at - recorded <= tolerance:
+        return manifest
+    reason = (
+        f"it is dated {entry.taken_at:%Y-%m-%dT%H:%M:%SZ}, but its manifest describes the older snapshot "
+        f"{original_name}, taken at {recorded:%Y-%m-%dT%H:%M:%SZ}"
+    )
+    return {**manifest, "flagged": reason}
+
+
+def _get_recorded_time(manifest: Mapping[str, Any]) -> datetime | None:
+    try:
+        return datetime.fromtimestamp(parse_timestamp(manifest.get("taken_at")), timezone.utc)
+    except DataError:
+        return time_in_name(manifest.get("name") or "")
+
+
+def get_time(manifest: Mapping[str, Any] | None, written_at: int = 0) -> datetime:
+    """Return the time of a snapshot from its manifest, otherwise from its tar header, otherwise UNKNOWN_TIME."""
+    return _get_recorded_time(manifest or {}) or datetime.fromtimestamp(written_at, timezone.utc)
+
+
+def _date_by_header(store: Store, entry: StoredSnapshot) -> StoredSnapshot:
+    """Return the entry with the time and the Raft index from the start of its archive. Raises FileError."""
+    with isolate_store(store), store.reader(entry.name) as chunks:
+        written_at, index = SnapshotReader().read_start(chunks)
+    return replace(entry, taken_at=get_time(None, written_at), index=index)
+
+
+def _date_by_manifest(store: Store, entry: StoredSnapshot) -> StoredSnapshot:
+    """Return the entry with the time and the Raft index from its manifest, otherwise from its archive."""
+    with suppress(FileError):
+        manifest = store.read_manifest(entry.name) or {}
+        if recorded := _get_recorded_time(manifest):
+            return replace(entry, taken_at=recorded, index=manifest.get("index") or 0)
+    with suppress(FileError):
+        return _date_by_header(store, entry)
+    return entry
+
+
+def date_unverified(copies: Iterable[Copy], limit: int | None = None) -> list[Copy]:
+    """Return the copies without a manifest, newest first, with the times in their tar headers instead of their names.
+
+    Args:
+        limit: maximum number of copies to read and return, because each requires a request. The last names are read.
+    """
+    dated = []
+    failed: set[str] = set()
+    for copy in sorted((copy for copy in copies if not copy.entry.has_manifest), key=_order, reverse=True)[:limit]:
+        entry = replace(copy.entry, taken_at=UNKNOWN_TIME)
+        try:
+            if copy.store.label not in failed:
+                entry = _date_by_header(copy.store, entry)
+        except FileError as error:
+            # Do not wait for the timeout of a failed service once for each copy.
+            if limit is not None and not (isinstance(error, RefusedError) or may_affect_one_item(error)):
+                failed.add(copy.store.label)
+        dated.append(replace(copy, entry=entry))
+    return sorted(dated, key=_order, reverse=True)
+
+
+def _order(copy: Copy) -> tuple[datetime, int, str]:
+    return copy.entry.taken_at, copy.entry.index, copy.entry.name
+
+
+def affects_one_item(error: FileError) -> bool:
+    """Return whether the store works, and only one snapshot or manifest is damaged or inaccessible."""
+    return isinstance(error, ManifestError) or getattr(error, "status", None) in (400, 403, 404, 405, 409)
+
+
+def may_affect_one_item(error: FileError) -> bool:
+    """Return whether other objects may work. After the loss of a disk, a store answers 500 for old objects only."""
+    return affects_one_item(error) or getattr(error, "status", None) in (410, 412, 416, 423, 424, 451, 500)
+
+
+@contextmanager
+def isolate_store(store: Store) -> Iterator[None]:
+    """Convert unexpected exceptions to StoreError, so that a malformed response does not hide the other stores."""
+    try:
+        yield
+    except CustodesError:
+        raise
+    except Exception as error:
+        # botocore raises many types for malformed XML, numbers and dates, and omits the fields that are missing.
+        raise StoreError(f"Cannot process a response of {store.label}: {error!r:.200}.") from error
+
+
+def list_store(store: Store, name: str | None = None) -> list[Copy]:
+    """Return the copies in one store, newest first. For `name`, see `list_copies`. Raises FileError.
+
+    The timestamp in a name saves the request for the manifest, and `flag_if_misdated` checks it when the manifest is
+    read. Nothing checks the name of a copy without a manifest, so use `date_unverified` for its time.
+    """
+    with isolate_store(store):
+        entries = [
+            _date_by_manifest(store, entry) if entry.has_manifest and not time_in_name(entry.name) else entry
+            for entry in _list_or_look_up(store, name)
+        ]
+    entries.sort(key=lambda entry: (entry.taken_at, entry.index, entry.name), reverse=True)
+    return [Copy(store, entry, entries) for entry in entries]
+
+
+def list_copies(stores: Sequence[Store], name: str | None = None) -> tuple[list[Copy], list[dict[str, str]]]:
+    """Return all copies in all stores, and the stores that could not be read.
+
+    If a store refuses to list its snapshots or has too many, and `name` is set, look up only that snapshot.
+    Also look it up if the listing lacks it.
+    Raises FileError if no store could be read.
+    """
+    copies: list[Copy] = []
+    unreachable = []
+    for store in stores:
+        try:
+            copies += list_store(store, name)
+        except FileError as error:
+            unreachable.append({"store": store.label, "problem": str(error)})
+    if len(unreachable) == len(stores):
+        reasons = " ".join(f"[{failure['store']}] {failure['problem']}" for failure in unreachable)
+        raise StoreError(f"Cannot read any store: {reasons or 'the list of stores is empty'}")
+    return copies, unreachable
+
+
+def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
+    try:
+        entries = store.list_snapshots()
+    except StoreError as refusal:
+        # One key that the service cannot list must not block a request by name.
+        has_responded = isinstance(refusal, (RefusedError, InvalidResponseError)) or hasattr(refusal, "status")
+        if name is None or not has_responded:
+            raise
+        try:
+            return [store.look_up(name)]
+        except FileError as error:
+            raise StoreError(f"{refusal} {error}") from error
+    # A listing can omit an object. In a versioned bucket, SeaweedFS omits NAME if the key NAME/x exists.
+    if name is not None and all(entry.name != name for entry in entries):
+        with suppress(FileError):
+            return [*entries, store.look_up(name)]
+    return entries
+
+
+def list_unverified(copies: Iterable[Copy], after: datetime, now: datetime) -> list[dict[str, str]]:
+    """Return a rejection for the newest copy that is dated after `after` and has no manifest, if there is one."""
+    newer = (copy for copy in date_unverified(copies, _MAX_COMPARED) if after < copy.entry.taken_at <= now)
+    problem = "it has no manifest, so it is used only if you request it by name"
+    newest = max(newer, key=lambda copy: copy.entry.taken_at, default=None)
+    return [{"name": newest.entry.name, "store": newest.store.label, "problem": problem}] if newest else []
+
+
+def find_future_dated(entries: Iterable[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:
+    """Return the snapshots whose name contains a future timestamp."""
+    return [entry for entry in entries if entry.taken_at > now + MAX_CLOCK_SKEW]
+
+
+def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: bool = True) -> list[Copy]:
+    """Sort copies, newest first. Copies of the same snapshot keep their order. Copies of unknown age come last.
+
+    Args:
+        verified_only: leave out copies without a manifest, which were never verified in their store.
+
+    If a snapshot is dated in the future, the clock is wrong on this host or on the host that took the snapshot. The
+    Raft index decides the order in that case, because it only increases. A future-dated snapshot sorts first if its
+    index is higher than the index of the newest snapshot with a plausible date. Otherwise, it sorts last.
+    """
+    sorted_copies = [copy for copy in copies if copy.entry.has_manifest or not verified_only]
+    sorted_copies.sort(key=_order, reverse=True)
+    future = [copy for copy in sorted_copies if copy.entry.taken_at > now + MAX_CLOCK_SKEW]
+    past = [copy for copy in sorted_copies[len(future) :] if copy.entry.taken_at != UNKNOWN_TIME]
+    if not future or not past:
+        return sorted_copies
+    index = next((value for value in map(_read_index, past) if value is not None), -1)
+    newer: list[Copy] = []
+    older: list[Copy] = []
+    for copy in future:
+        (newer if (_read_index(copy) or 0) > index else older).append(copy)
+    return [*newer, *past, *older, *sorted_copies[len(future) + len(past) :]]
+
+
+def iter_valid_copies(
+    copies: Iterable[Copy], now: datetime, on_skip: Callable[[Copy, object], None] = lambda _copy, _reason: None
+) -> Iterator[tuple[Copy, dict[str, Any]]]:
+    """Yield the valid snapshots (verified and not flagged) with their manifests, newest first. Reads manifests lazily.
+
+    Args:
+        on_skip: function that receives each flagged or unreadable copy, and the reason or the error.
+
+    Raises:
+        FileError: the store fails for MAX_UNREADABLE_MANIFESTS manifests in a row. Damaged manifests do not count.
+    """
+    failure_count = 0
+    for copy in sort_newest_first(copies, now):
+        try:
+            manifest = copy.compared_manifest()
+        except FileError as error:
+            failure_count += not affects_one_item(error)
+            if failure_count >= MAX_UNREADABLE_MANIFESTS:
+                raise
+            on_skip(copy, error)
+            continue
+        failure_count = 0
+        if manifest is not None and manifest.get("flagged"):
+            on_skip(copy, f"It is flagged: {manifest['flagged']}.")
+        elif manifest is not None:
+            yield copy, manifest
+
+
+def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict[str, Any]:
+    """Return the snapshots and the state of the stores.
+
+    Args:
+        limit: maximum number of copies to describe. Each copy requires one request.
+
+    Raises:
+        FileError: no store can be read.
+    """
+    copies, unreachable = list_copies(stores)
+    unverified = date_unverified(copies, max(limit, _MAX_COMPARED))
+    descriptions = [_describe(copy) for copy in [*sort_newest_first(copies, now), *unverified][: max(limit, 0)]]
+    problems = {failure["store"]: failure["problem"] for failure in unreachable}
+    newest = []
+    for store in stores:
+        try:
+            valid = iter_valid_copies((copy for copy in copies if copy.store is store), now)
+            newest += [copy for copy, _manifest in islice(valid, 1)]
+        except FileError as error:
+            problems[store.label] = str(error)
+            if len(problems) == len(stores):
+                raise
+    latest = next(map(_describe, sort_newest_first(newest, now)), None)
+    return {
+        "latest": latest,
+        "snapshots": sorted(
+            descriptions, key=lambda snapshot: (not snapshot["verified"], snapshot["flagged"] is not None)
+        ),
+        "table": _format_table(descriptions, len(copies), now) + describe_ignored(stores),
+        "stores": [_describe_store(store, copies, problems.get(store.label)) for store in stores],
+    }
+
+
+def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datetime) -> list[str]:
+    """Return one line for each copy, newest first. The name of a snapshot contains its cluster and its time."""
+    rows = [["SNAPSHOT", "AGE", "SIZE", "SEAL", "STATUS", "STORE"]]
+    for snapshot in sorted(descriptions, key=lambda snapshot: snapshot["taken_at"] or "", reverse=True):
+        age = _format_age(now - datetime.fromisoformat(snapshot["taken_at"])) if snapshot["taken_at"] else "unknown"
+        size = (
+            f"{snapshot['size'] / 2**20:.1f} MiB"
+            if snapshot["size"] >= 2**20
+            else f"{snapshot['size'] / 2**10:.0f} KiB"
+        )
+        manifest = snapshot["manifest"] or {}
+        status = "escrow" if manifest.get("escrow_of") else "verified" if snapshot["verified"] else "no manifest"
+        if snapshot["verified"] and snapshot["size"] not in (manifest.get("size"), manifest.get("stored_size")):
+            status = "wrong size"
+        status = "unreadable manifest" if snapshot["problem"] else "flagged" if snapshot["flagged"] else status
+        status += f", restore test {snapshot['restore_test']['result']}" if snapshot["restore_test"] else ""
+        rows.append([snapshot["name"], age, size, manifest.get("seal_type") or "unknown", status, snapshot["store"]])
+    if len({snapshot["store"] for snapshot in descriptions}) < 2:
+        rows = [row[:-1] for row in rows]
+    rows = [[escape_line(cell) for cell in row] for row in rows]
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
+    return [*lines, f"{len(descriptions)} of {total} snapshots. Each status was recorded at backup time."]
+
+
+def _format_age(age: timedelta) -> str:
+    days, minutes = divmod(age // timedelta(minutes=1), 24 * 60)
+    return "future" if days < 0 else f"{days}d {minutes // 60}h" if days else f"{minutes // 60}h {minutes % 60}m"
+
+
+def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:
+    entries = [copy.entry for copy in copies if copy.store is store]
+    warnings = []
+    if problem is None:
+        try:
+            with isolate_store(store):
+                warnings = store.warnings()
+        except FileError as error:
+            warnings = [f"The store's protection settings could not be checked: {error}"]
+    return {
+        "store": store.label,
+        "problem": problem,
+        "count": len(entries),
+        "unverified": sum(not entry.has_manifest for entry in entries),
+        "size": sum(entry.size for entry in entries),
+        "warnings": warnings + describe_ignored([store]),
+    }
+
+
+def _describe(copy: Copy) -> dict[str, Any]:
+    problem, manifest = None, None
+    try:
+        manifest = copy.compared_manifest() if copy.entry.has_manifest else None
+    except FileError as error:
+        problem = str(error)
+    return {
+        "name": copy.entry.name,
+        "store": copy.store.label,
+        "taken_at": format_taken_at(_get_recorded_time(manifest or {}) or copy.entry.taken_at),
+        "size": copy.entry.size,
+        "verified": manifest is not None,
+        "flagged": (manifest or {}).get("flagged"),
+        "problem": problem,
+        "manifest": manifest,
+        "restore_test": read_restore_test(copy.store, copy.entry, manifest),
+    }
+
+
+def _read_index(copy: Copy) -> int | None:
+    if copy.entry.index:
+        return copy.entry.index
+    try:
+        index = (copy.manifest() or {}).get("index")
+    except FileError:
+        return None
+    return index if isinstance(index, int) else None

@@ -1,0 +1,408 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Choose the newest valid snapshot in one or more stores, or in a directory on this host."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from pathlib import Path
+from typing import IO, Any
+
+from ..base.errors import FileError, RefusedError, SnapshotError, StoreError
+from ..base.files import explain, new_file, write_json
+from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
+from ..snapshot.manifest import check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
+from ..snapshot.names import SUFFIX, UNKNOWN_TIME, format_taken_at, taken_at
+from ..stores.base import Store, StoredSnapshot, is_valid_name, limit_size
+from ..stores.filesystem import FilesystemStore
+from .catalog import (
+    Copy,
+    affects_one_item,
+    date_unverified,
+    flag_if_misdated,
+    get_time,
+    isolate_store,
+    list_copies,
+    list_store,
+    list_unverified,
+    sort_newest_first,
+)
+from .generations import describe_later_rekey
+from .ignored import describe_ignored, list_ignored
+from .not_found import describe_not_found
+from .restore_tests import describe_damage, read_restore_test
+from .selection import LATEST, PREVIOUS, select_candidates
+
+_MAX_REJECTED = 100
+_MAX_UNDATED = 10
+
+
+class _RejectedError(Exception):
+    """This copy cannot be used, but another one may be valid."""
+
+
+class _CannotWriteError(Exception):
+    """The file cannot be written, so trying another copy would not help."""
+
+
+@dataclass
+class FetchResult:
+    """The chosen snapshot.
+
+    Attributes:
+        copy: the copy that was downloaded, or would be downloaded in check mode.
+        path: path of the file.
+        manifest: manifest in the store, or None if there is none.
+        info: metadata of the snapshot. None in check mode, unless the file was verified.
+        changed: whether the file was, or would be, written.
+        rejected: newer copies that are invalid, with ``name``, ``store`` and ``problem``.
+        unreachable: stores that could not be read, with ``store`` and ``problem``.
+        warnings: reasons to doubt the chosen snapshot.
+        rekey: warning that the cluster's keys changed later, or None if no newer snapshot shows a key change.
+        restore_test: see `read_restore_test`.
+    """
+
+    copy: Copy
+    path: Path
+    manifest: dict[str, Any] | None
+    info: SnapshotInfo | None = None
+    changed: bool = True
+    rejected: list[dict[str, str]] = field(default_factory=list)
+    unreachable: list[dict[str, str]] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+    rekey: str | None = None
+    restore_test: dict[str, Any] | None = None
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the result of the module."""
+        facts = self.info.to_dict() if self.info else {}
+        return {
+            "changed": self.changed,
+            "path": str(self.path),
+            "name": self.copy.entry.name,
+            "store": self.copy.store.label,
+            "taken_at": format_taken_at(self.copy.entry.taken_at),
+            "verified": self.info is not None,
+            "manifest": self.manifest,
+            "passport": (facts or self.manifest or {}).get("passport"),
+            "rekey": self.rekey,
+            "restore_test": self.restore_test,
+            "store_clock_offset": getattr(self.copy.store, "clock_offset", None),
+            "rejected": self.rejected,
+            "unreachable_stores": self.unreachable,
+            **{name: facts[name] for name in ("size", "state_size", "sha256", "index", "term", "key_counts") if facts},
+        }
+
+
+def fetch(
+    stores: Sequence[Store],
+    name: str,
+    dest: Path,
+    candidates: int,
+    now: datetime,
+    check: bool = False,
+    seal_type: str | None = None,
+) -> FetchResult:
+    """Download a snapshot to `dest`, verify it, and write its manifest. The files have mode 0600.
+
+    Args:
+        stores: stores to choose from.
+        name: ``latest``, ``previous`` (the second newest), a snapshot name, or an ISO 8601 timestamp. A timestamp
+            selects the newest snapshot taken at or before that time.
+        dest: file to replace, or a directory in which the snapshot keeps its name.
+        candidates: maximum number of snapshots to try. Each may have copies in several stores. A snapshot that is
+            requested by name is the only candidate.
+        now: current time on this host.
+        check: write no file, and read the snapshot only if its manifest has no passport.
+        seal_type: consider only snapshots whose manifest has this seal type.
+
+    Raises:
+        SnapshotError: there is no valid candidate. The message lists the rejected copies and the reasons.
+        FileError: no store can be read, or the file cannot be written.
+    """
+    copies, unreachable = list_copies(stores, name if name.endswith(SUFFIX) else None)
+
+    def load_copy(copy: Copy, manifest: dict[str, Any] | None) -> FetchResult:
+        # In check mode, the directory may not exist yet.
+        is_directory = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
+        fetched = FetchResult(copy, dest / copy.entry.name if is_directory else dest, manifest, unreachable=unreachable)
+        _download_if_needed(fetched, check)
+        fetched.warnings = _get_copy_warnings(fetched, expects_manifest=True)
+        return fetched
+
+    chosen = select_candidates(copies, name, now)
+    fetched, rejected = _find_first_usable(
+        chosen, load_copy, candidates, by_name=name.endswith(SUFFIX), skip_newest=name == PREVIOUS, seal_type=seal_type
+    )
+    searched = [] if name.endswith(SUFFIX) else stores
+    if fetched is None:
+        raise SnapshotError(describe_not_found(name, copies, rejected + list_ignored(searched), unreachable))
+    _report_ignored(fetched, searched)
+    _report_undated(fetched, [copy for copy in copies if searched and copy.entry.has_manifest])
+    fetched.rejected += list_unverified(copies, fetched.copy.entry.taken_at, now) if name == LATEST else []
+    fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, copies)
+    return fetched
+
+
+def find(path: Path, candidates: int, now: datetime, seal_type: str | None = None) -> FetchResult:
+    """Find the newest valid snapshot in a directory, or verify a single file. A manifest is not required.
+
+    Args:
+        path: a directory, or a file with any name.
+        candidates: maximum number of snapshots to try in a directory.
+        now: current time on this host.
+        seal_type: consider only snapshots whose manifest has this seal type.
+
+    Raises:
+        SnapshotError: there is no valid candidate. The message lists the rejected ones and the reasons.
+    """
+    try:
+        is_directory, status = path.is_dir(), path.stat()
+    except FileNotFoundError:
+        raise SnapshotError(f"{path} does not exist. Specify a snapshot file or its directory.") from None
+    except OSError as error:
+        raise SnapshotError(f"Cannot read {path}: {explain(error)}. Check its owner and mode.") from error
+    store = FilesystemStore(str(path if is_directory else path.parent))
+    if is_directory:
+        listed = list_store(store)
+        copies = [*(copy for copy in listed if copy.entry.has_manifest), *date_unverified(listed)]
+    else:
+        copies = [Copy(store, StoredSnapshot(path.name, taken_at(path.name), status.st_size, False))]
+
+    def load_copy(copy: Copy, manifest: dict[str, Any] | None) -> FetchResult:
+        file = path / copy.entry.name if is_directory else path
+        if not is_directory:
+            manifest = flag_if_misdated(copy.entry, read_manifest(file))
+        try:
+            info = verify(file)
+        except OSError as error:
+            raise _RejectedError(f"{file} cannot be read: {explain(error)}") from error
+        if is_directory:
+            _check_index(manifest, info)
+        if manifest is None and (reason := copy.describe_repetition(info.sha256, info.index)):
+            raise _RejectedError(reason)
+        found = FetchResult(copy, file, manifest, info, changed=False)
+        found.warnings = _get_copy_warnings(found, expects_manifest=False)
+        return found
+
+    chosen = sort_newest_first(copies, now, verified_only=False)
+    fetched, rejected = _find_first_usable(chosen, load_copy, candidates, by_name=not is_directory, seal_type=seal_type)
+    if fetched is None:
+        raise SnapshotError(describe_not_found(str(path), copies, rejected + list_ignored([store]), []))
+    _report_ignored(fetched, [store] if is_directory else [])
+    _report_undated(fetched, copies)
+    with suppress(FileError):
+        neighbors = copies if is_directory else list_store(store)
+        fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, neighbors)
+    return fetched
+
+
+def _report_ignored(fetched: FetchResult, stores: Sequence[Store]) -> None:
+    """Warn about snapshots with invalid names, and list them as rejected unless they are older than the chosen one."""
+    fetched.warnings += describe_ignored(stores)
+    fetched.rejected += list_ignored(stores, fetched.copy.entry.taken_at)
+
+
+def _report_undated(fetched: FetchResult, copies: Sequence[Copy]) -> None:
+    """List the copies of unknown age as rejected. They were not tried, but any of them may be the newest."""
+    reported = {fetched.copy.entry.name, *(rejection["name"] for rejection in fetched.rejected)}
+    undated = [copy for copy in copies if copy.entry.taken_at == UNKNOWN_TIME and copy.entry.name not in reported]
+    problem = "its age is unknown, because no time can be read from a manifest or from its tar header"
+    fetched.rejected += [_reject(copy, problem) for copy in undated[:_MAX_UNDATED]]
+
+
+def _set_time(fetched: FetchResult) -> None:
+    """Replace the time from the listing with the time in the manifest or the archive."""
+    copy, time = fetched.copy, get_time(fetched.manifest, fetched.info.written_at if fetched.info else 0)
+    fetched.copy = replace(copy, entry=replace(copy.entry, taken_at=time))
+    if time == UNKNOWN_TIME:
+        fetched.warnings.append(f"The age of {copy.entry.name} is unknown: no manifest or tar header has its time.")
+
+
+def _find_first_usable(
+    chosen: Sequence[Copy],
+    load_copy: Callable[[Copy, dict[str, Any] | None], FetchResult],
+    candidates: int,
+    *,
+    by_name: bool,
+    skip_newest: bool = False,
+    seal_type: str | None = None,
+) -> tuple[FetchResult | None, list[dict[str, str]]]:
+    """Return the first valid copy, and the copies that were rejected before it.
+
+    Args:
+        chosen: copies, in the order in which they are tried.
+        load_copy: function that verifies a copy.
+        candidates: maximum number of snapshots to try.
+        by_name: the operator requested this snapshot by name, so it may be flagged or have an archived manifest.
+        skip_newest: skip the newest snapshot that is not flagged.
+        seal_type: skip snapshots with a different seal type, unless they were requested by name.
+    """
+    rejected: list[dict[str, str]] = []
+    tried: set[str] = set()
+    other_seals: list[Copy] = []
+    skipped = ""
+    # If the store refuses to return the manifest of a copy requested by name, that copy moves to the end of the queue,
+    # with the error. Copies that can be compared with their manifest are therefore tried first.
+    queue = [(copy, "") for copy in chosen]
+    for copy, refusal in queue:
+        name = copy.entry.name
+        if name not in tried and len(tried) >= max(candidates, 1):
+            break
+        try:
+            # A file that is specified by path may have a name that is not valid in a store.
+            manifest = copy.compared_manifest() if is_valid_name(name) and not refusal else None
+        except FileError as error:
+            if by_name and isinstance(error, RefusedError):
+                queue.append((copy, str(error)))
+                continue
+            # Damaged manifests do not count as tried. If they did, a few of them would use up all candidates.
+            if not affects_one_item(error):
+                tried.add(name)
+            rejected.append(_reject(copy, str(error)))
+            continue
+        try:
+            if not by_name and seal_type not in (None, (manifest or {}).get("seal_type")):
+                other_seals.append(copy)
+                continue
+            is_lost = manifest is None and copy.entry.has_manifest
+            flagged = "its manifest has disappeared" if is_lost else (manifest or {}).get("flagged")
+            if flagged and not by_name:
+                # Flagged snapshots do not count as tried. If they did, they could use up all candidates before the
+                # search reaches a valid snapshot.
+                rejected.append(_reject(copy, f"it is flagged: {flagged}"))
+                continue
+            if skip_newest and skipped in ("", name):
+                skipped = name
+                continue
+            restore_test = read_restore_test(copy.store, copy.entry, manifest)
+            # This counts as tried, so that forged results cannot force the choice of an arbitrarily old snapshot.
+            if not by_name and (damage := describe_damage(restore_test)):
+                raise _RejectedError(damage)  # noqa: TRY301
+            fetched = load_copy(copy, manifest)
+            fetched.restore_test = restore_test
+        except (FileError, SnapshotError, _RejectedError) as error:
+            # Archived snapshots do not count as tried. If they did, they could use up all candidates before the search
+            # reaches an older, readable copy in another store.
+            if getattr(error.__cause__, "code", None) != "InvalidObjectState":
+                tried.add(name)
+            rejected.append(_reject(copy, str(error)))
+        except _CannotWriteError as error:
+            raise StoreError(str(error)) from error
+        else:
+            # The list is stored in the journal of a recovery, which has a size limit.
+            if omitted := rejected[_MAX_REJECTED:]:
+                rejected[_MAX_REJECTED:] = [{**omitted[0], "name": f"{len(omitted)} more", "problem": "not listed"}]
+            fetched.rejected = rejected
+            if refusal:
+                fetched.warnings = [f"{name} was not compared with its manifest, and may be flagged. {refusal}"]
+            _set_time(fetched)
+            return fetched, rejected
+    if other_seals:
+        rejected.append(
+            {**_reject(other_seals[0], f"the seal type is not {seal_type}"), "name": f"{len(other_seals)} more"}
+        )
+    return None, rejected
+
+
+def _reject(copy: Copy, problem: str) -> dict[str, str]:
+    return {"name": copy.entry.name, "store": copy.store.label, "problem": problem[:2000]}
+
+
+def _get_copy_warnings(fetched: FetchResult, *, expects_manifest: bool) -> list[str]:
+    copy, manifest = fetched.copy, fetched.manifest or {}
+    location = f"{copy.entry.name} in {copy.store.label}"
+    if fetched.manifest is None and expects_manifest:
+        return [f"{location} has no manifest: it was never verified in that store, and its source cluster is unknown."]
+    if manifest.get("flagged"):
+        return [f"{location} is flagged: {manifest['flagged']}. Restore it only if you know why this happened."]
+    if ahead := copy.find_higher_index(fetched.info.index if fetched.info else manifest.get("index") or 0):
+        warning = (
+            f"{location} has a lower Raft index than the older snapshot {ahead}. This is expected only if the cluster "
+            "was restored or rebuilt between the two snapshots. Otherwise, request the older snapshot by name."
+        )
+        return [warning]
+    return []
+
+
+def _check_index(manifest: dict[str, Any] | None, info: SnapshotInfo) -> None:
+    """Reject a manifest that claims another Raft index, because the choice of a snapshot relies on that index."""
+    if manifest is not None and manifest.get("index") not in (None, info.index):
+        raise _RejectedError(f"its Raft index is {info.index}, but its manifest has {manifest['index']}")
+
+
+def _check_manifest(manifest: dict[str, Any] | None, info: SnapshotInfo) -> None:
+    if manifest is not None and manifest.get("sha256") != info.sha256:
+        raise _RejectedError(
+            f"it is a valid snapshot, but its manifest describes a different snapshot (sha256 {info.sha256}, "
+            f"expected {manifest.get('sha256')})"
+        )
+    _check_index(manifest, info)
+
+
+def _download_if_needed(fetched: FetchResult, check: bool) -> None:
+    """Download the chosen copy unless the file already has the same content."""
+    path, manifest = fetched.path, fetched.manifest
+    if "age" in (manifest or {}):
+        raise _RejectedError("it is encrypted. Give the private age key with --identity, or in age_identity")
+    # The reason for a flag may have made the manifest too large for the restore.
+    check_fields(manifest or {}, f"{fetched.copy.entry.name}.json")
+    if manifest is not None and path.is_file():
+        with suppress(SnapshotError, FileError, OSError):
+            info = verify_file(path)
+            if info.sha256 == manifest.get("sha256"):
+                _check_index(manifest, info)
+                fetched.info = info
+                fetched.changed = read_manifest(path) != manifest
+    if check and fetched.info is None and not (manifest or {}).get("passport"):
+        # Not through base/: this opens the null device.
+        with Path(os.devnull).open("wb") as sink:
+            fetched.info = _receive(fetched.copy, path, sink)
+        _check_manifest(manifest, fetched.info)
+    if check or not fetched.changed:
+        return
+    if fetched.info is None:
+        fetched.info = _download(fetched.copy, path, manifest)
+    if manifest is not None:
+        try:
+            write_json(manifest_path(path), manifest)
+        except FileError as error:
+            raise _CannotWriteError(
+                f"{path} was written and verified, but its manifest could not be written: {error}"
+            ) from error
+
+
+def _download(copy: Copy, path: Path, manifest: dict[str, Any] | None) -> SnapshotInfo:
+    try:
+        with new_file(path) as file:
+            info = _receive(copy, path, file)
+            _check_manifest(manifest, info)
+            remove_stale_manifest(path, file)
+    except FileError as error:
+        raise _CannotWriteError(str(error)) from error
+    return info
+
+
+def _receive(copy: Copy, path: Path, file: IO[bytes]) -> SnapshotInfo:
+    reader = SnapshotReader()
+    try:
+        with ExitStack() as stack:
+            with isolate_store(copy.store):
+                chunks = stack.enter_context(copy.store.reader(copy.entry.name))
+            for chunk in limit_size(chunks, copy.entry.name, copy.entry.size):
+                reader.feed(chunk)
+                try:
+                    file.write(chunk)
+                except OSError as error:
+                    raise _CannotWriteError(
+                        f"Cannot write {path}: {explain(error)}. Free up disk space or choose another directory, then "
+                        "run this again."
+                    ) from error
+        return reader.finish()
+    except (FileError, SnapshotError) as error:
+        raise _RejectedError(str(error)) from error

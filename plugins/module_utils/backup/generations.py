@@ -1,0 +1,86 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the snapshots that need previous key shares or a previous seal key.
+
+A *key generation* lasts until the next rekey or change of the seal key.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from ..base.errors import FileError
+from ..base.times import format_time
+from ..net.deadline import start_in_thread
+from ..snapshot.passport import get_passport
+from ..stores.base import StoredSnapshot
+from .catalog import Copy
+
+MAX_REPORTED = 2000
+"""Maximum number of snapshots to examine for a warning. Each snapshot requires one request."""
+
+_THREADS = 8
+
+
+def read_generations(
+    copies: Iterable[Copy], cluster_id: str | None = None, *, with_flagged: bool = False
+) -> dict[str | None, list[StoredSnapshot]]:
+    """Group the valid snapshots by key generation, newest first. Those with an unreadable manifest are under None.
+
+    Args:
+        copies: the snapshots. Escrow snapshots and manifests without a passport are left out.
+        cluster_id: consider only the snapshots of this cluster.
+        with_flagged: include flagged snapshots.
+    """
+
+    def read(copy: Copy) -> str | None:
+        try:
+            manifest = (copy.manifest() if copy.entry.has_manifest else None) or {}
+        except FileError:
+            return None
+        is_other_cluster = cluster_id not in (None, manifest.get("cluster_id"))
+        return "" if is_other_cluster or (manifest.get("flagged") and not with_flagged) else _get_generation(manifest)
+
+    def read_share(start: int) -> list[str | None]:
+        return [read(copy) for copy in newest_first[start::_THREADS]]
+
+    newest_first = sorted(copies, key=lambda copy: copy.entry.taken_at, reverse=True)
+    generations: dict[str | None, list[StoredSnapshot]] = {}
+    shares = [start_in_thread(read_share, start) for start in range(_THREADS)]
+    for number, copy in enumerate(newest_first):
+        if (generation := shares[number % _THREADS].result()[number // _THREADS]) != "":
+            generations.setdefault(generation, []).append(copy.entry)
+    return generations
+
+
+def describe_previous(snapshots: Sequence[StoredSnapshot], store: str) -> str:
+    """Return the warning about snapshots of a previous key generation. `snapshots` must be sorted newest first."""
+    names = snapshots[0].name if len(snapshots) == 1 else f"{snapshots[-1].name} to {snapshots[0].name}"
+    return (
+        f"The keys of the cluster changed after {format_time(snapshots[0].taken_at.timestamp())} (a rekey or a new "
+        f"seal key). Snapshots in {store} that need the previous keys: {names}. Keep the previous key shares and seal "
+        "key as long as you keep these snapshots."
+    )
+
+
+def describe_later_rekey(chosen: Copy, manifest: Mapping[str, Any], copies: Iterable[Copy]) -> str | None:
+    """Return a warning if a later snapshot of the cluster needs different keys than the chosen snapshot, or None."""
+    own = _get_generation(manifest)
+    newer = [copy for copy in copies if own and copy.entry.taken_at > chosen.entry.taken_at]
+    generations = read_generations(newer[:MAX_REPORTED], manifest.get("cluster_id"))
+    before = generations.pop(own, [chosen.entry])[0].taken_at
+    changed = [entry.taken_at for name, entries in generations.items() if name for entry in entries]
+    after = min((time for time in changed if time > before), default=None)
+    if after is None:
+        return None
+    return (
+        f"This snapshot is from before the rekey or seal key change between {format_time(before.timestamp())} and "
+        f"{format_time(after.timestamp())}. It needs the key shares and the seal key from before that change."
+    )
+
+
+def _get_generation(manifest: Mapping[str, Any]) -> str:
+    # Ignore escrow snapshots: the seal migration gives each of them its own generation, which would look like a rekey.
+    return "" if manifest.get("escrow_of") else str(get_passport(manifest)["key_generation"])

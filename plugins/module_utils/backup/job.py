@@ -1,0 +1,387 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run an unattended backup.
+
+Only one backup runs at a time. Each run records its result for the next run and for Prometheus.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import asdict, dataclass, field, replace
+from datetime import datetime, timedelta, timezone
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from ..base import textfile
+from ..base.errors import CustodesError, FileError, NewerFormatError, SnapshotError, StoreError, VaultConfigError
+from ..base.run_lock import BusyError, locked
+from ..snapshot.archive import SnapshotInfo
+from ..snapshot.manifest import Origin, build_manifest
+from ..vault import auth
+from ..vault.client import VaultClient
+from ..vault.connection import Connection
+from ..vault.products import replication_problem
+from ..vault.survey import Survey
+from . import flagging, metrics, take
+from .catalog import MAX_CLOCK_SKEW
+from .dependencies import read_dependencies
+from .download import read_origin
+from .settings import Settings
+from .state import State, load, save
+from .take import Upload
+
+
+@dataclass
+class Report:
+    """Result of a run.
+
+    Attributes:
+        result: one of metrics.RESULTS.
+        problem: reason for the failure and the next step, or None if the run succeeded or was skipped.
+        warnings: problems that do not fail the run.
+        started_at: start time, UTC, ISO 8601.
+        duration: duration in seconds.
+        snapshot: manifest of the snapshot, None if the download failed. `destinations` lists the stores that hold it.
+        destinations: results of Upload.to_dict.
+        skipped: reason why the run was skipped, otherwise None.
+        error_type: name of the exception that failed the run, or SnapshotError if none was raised.
+    """
+
+    result: str
+    started_at: str
+    problem: str | None = None
+    warnings: list[str] = field(default_factory=list)
+    duration: float = 0.0
+    snapshot: dict[str, Any] | None = None
+    destinations: list[dict[str, Any]] = field(default_factory=list)
+    skipped: str | None = None
+    error_type: str = SnapshotError.__name__
+
+    def fail(self, error: Exception) -> None:
+        """Record the error as the reason for the failure."""
+        self.result, self.problem, self.error_type = "failed", str(error), type(error).__name__
+
+    @property
+    def ok(self) -> bool:
+        """Whether the run needs no operator attention."""
+        return self.result in ("success", "skipped")
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the report as JSON-compatible values."""
+        return {"ok": self.ok, **asdict(self)}
+
+
+def run_job(
+    config: Mapping[str, Any],
+    environ: Mapping[str, str],
+    check: bool = False,
+    now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
+    monotonic: Callable[[], float] = time.monotonic,
+    client: Callable[[Connection], VaultClient] = VaultClient,
+) -> Report:
+    """Run a backup. Return operational errors in the report instead of raising them.
+
+    Args:
+        config: configuration, documented in docs/guides/vault-snapshots.md.
+        environ: environment variables, such as VAULT_ADDR, for options that are not in config.
+        check: only check Vault and every destination, and change nothing.
+    """
+    started, start_time = now(), monotonic()
+    report = Report("failed", started.isoformat(timespec="seconds"))
+    try:
+        settings = Settings.from_config(config, environ)
+    except CustodesError as error:
+        report.fail(error)
+        path = Settings.metrics_path(config)
+        if path and not check:
+            _write_metrics(report, _load_previous_state(config), [], path, now(), str(config.get("name") or ""))
+        return report
+    run = _Run(settings, environ, started, report, client)
+    if check:
+        run.attempt(check=True)
+        report.duration = round(monotonic() - start_time, 3)
+        return report
+    try:
+        with locked(settings.state_directory, "snapshot run"):
+            try:
+                run.load_state()
+                run.attempt()
+            except BaseException as error:
+                report.result, report.problem = "failed", f"The run was aborted by {type(error).__name__}: {error}"
+                raise
+            finally:
+                report.duration = round(monotonic() - start_time, 3)
+                run.record(now())
+    except BusyError as error:
+        # The run that holds the lock writes the state and the metrics, so this one must not.
+        report.fail(error)
+    except FileError as error:
+        # Load the state first, so that recording this failure does not erase the state of previous runs.
+        run.load_state()
+        report.fail(error)
+        run.record(now())
+    return report
+
+
+class _Run:
+    def __init__(
+        self,
+        settings: Settings,
+        environ: Mapping[str, str],
+        started: datetime,
+        report: Report,
+        client: Callable[[Connection], VaultClient],
+    ) -> None:
+        self.settings = settings
+        self.environ = environ
+        self.started = started
+        self.report = report
+        self.client = client
+        self.state = State()
+        self.state_error: NewerFormatError | None = None
+        self.healthy_manifest: dict[str, Any] | None = None
+        self.uploads = [Upload(destination) for destination in settings.destinations]
+
+    def load_state(self) -> None:
+        try:
+            self.state = load(self.settings.state_directory)
+        except NewerFormatError as error:
+            self.state_error = error
+        except FileError as error:
+            self.report.warnings.append(f"{error} The state was reset.")
+        self.uploads = [
+            one for one in self.uploads if self.state.is_due(one.label, one.destination.interval, self.started)
+        ]
+
+    def attempt(self, check: bool = False) -> None:
+        """Run the backup and record its result in the report."""
+        if self.state_error:
+            self.report.fail(self.state_error)
+            return
+        try:
+            self._run_backup(check)
+        except CustodesError as error:
+            self.report.fail(error)
+        self.report.warnings += [warning for upload in self.uploads for warning in upload.warnings]
+        self.report.destinations = [upload.to_dict() for upload in self.uploads]
+
+    def _run_backup(self, check: bool) -> None:
+        client = self.client(self.settings.connection)
+        # Check this before the login, because a disaster recovery secondary refuses a login without a useful reason.
+        if problem := replication_problem(client.connection.url, client.status("sys/health")[1]):
+            raise VaultConfigError(f"Cannot take a snapshot: {problem}")
+        if self.settings.only_on_leader:
+            leader = client.leader_address()
+            if leader != self.settings.connection.url:
+                self._skip(f"{self.settings.connection.url} is not the leader: {leader} is")
+                return
+        take.scan_destinations(self.uploads, self.started, clean=not check)
+        skip_reason = self._get_skip_reason()
+        if skip_reason:
+            self._skip(skip_reason)
+            return
+        auth.authenticate(client, self.settings.vault, self.environ)
+        try:
+            leader_client = client.for_leader()
+            if check:
+                self._set_result(None)
+                return
+            origin = replace(read_origin(leader_client), seal_key_id=self.settings.seal_key_id)
+            snapshot = take.store_snapshot(
+                leader_client,
+                origin,
+                self.uploads,
+                self.started,
+                self.settings.first_byte_timeout,
+                partial(self._build_manifest, leader_client, origin),
+                self.state.read_back_is_due(self.settings.read_back_every),
+            )
+        finally:
+            self._remember()
+            client.logout()
+        self.report.snapshot = snapshot.manifest
+        self._set_result(snapshot)
+        for upload in self.uploads:
+            if upload.verified:
+                if self.report.ok:
+                    own_names = set(self.state.own_snapshots[upload.label])
+                    newest = set(self.state.own_generations[upload.label].values())
+                    forget = partial(self._forget, upload.label)
+                    upload.maintain(partial(upload.prune, self.started, origin.cluster_id, own_names, forget, newest))
+                upload.maintain(upload.report_generations)
+
+    def _remember(self) -> None:
+        """Add the verified copies of a healthy snapshot to this host's state."""
+        verified = [upload for upload in self.uploads if upload.verified]
+        if self.healthy_manifest is None or not verified:
+            return
+        self.state.last_good = self.healthy_manifest
+        for upload in verified:
+            self.state.remember(upload.label, self.healthy_manifest)
+        # A store can stall the pruning until the process is killed. If this fails, `record` reports it.
+        with suppress(FileError):
+            save(self.settings.state_directory, self.state)
+
+    def _forget(self, label: str, names: set[str]) -> None:
+        """Forget snapshots before they are deleted. Afterwards, any writer of the store can reuse their names."""
+        if names:
+            self.state.own_snapshots[label] = [name for name in self.state.own_snapshots[label] if name not in names]
+            with suppress(FileError):
+                save(self.settings.state_directory, self.state)
+
+    def _build_manifest(
+        self, leader: VaultClient, origin: Origin, name: str, info: SnapshotInfo, taken_at: datetime
+    ) -> dict[str, Any]:
+        # Send these requests after the download, so that they cannot use up the download's rate limit quota.
+        dependencies = read_dependencies(Survey(leader), info.passport, self.settings.recovery_role)
+        # Do not warn about unreadable mounts, because a recovery can list them itself. Do not warn about unreadable
+        # audit devices if the snapshot has no audit salt, because the cluster then has no audit devices.
+        unneeded = {"mounts"} if "audit" in info.key_counts else {"mounts", "audit_devices"}
+        self.report.warnings += [
+            f"The snapshot is complete, but its manifest lacks '{section}', which a recovery uses for its checks. "
+            f"{reason} For the required permissions, see docs/reference/snapshot-manifest.md."
+            for section, reason in dependencies["unreadable"].items()
+            if section not in unneeded
+        ]
+        origin = replace(origin, dependencies=dependencies)
+        manifest = build_manifest(name, info, origin, taken_at, self._get_flag_reason(info, origin))
+        # A forged manifest in a store can cause a healthy snapshot to be flagged. If the snapshot is healthy compared
+        # with this host's last one, or there is none, remember it anyway, so that the retention rules protect it.
+        if not manifest["flagged"] or not (self._is_uncompared() or self._compare_with_own(info, origin)):
+            self.healthy_manifest = manifest
+        return manifest
+
+    def _skip(self, reason: str) -> None:
+        self.report.result, self.report.skipped = "skipped", reason
+
+    def _get_skip_reason(self) -> str | None:
+        """Return the reason to skip the run, if all required destinations have a recent snapshot."""
+        ages = [
+            self.started - _parse_taken_at(upload.last_good) if upload.last_good and upload.problem is None else None
+            for upload in self.uploads
+            if upload.destination.required
+        ]
+        limit = timedelta(seconds=self.settings.min_interval)
+        recent_ages = [age for age in ages if age is not None and timedelta(0) <= age < limit]
+        if not ages or len(recent_ages) < len(ages):
+            return None
+        return (
+            f"every required destination has a valid snapshot that is at most {max(recent_ages).total_seconds():.0f} s "
+            "old"
+        )
+
+    def _get_flag_reason(self, info: SnapshotInfo, origin: Origin) -> str | None:
+        last_manifest = self._find_last_valid_manifest()
+        reason = flagging.get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
+        # The newest manifest may be forged to hide a loss of data. Also compare with the other reliable sources.
+        required = [upload for upload in self.uploads if upload.destination.required]
+        past = [one.last_good for one in required if _parse_taken_at(one.last_good) <= self.started + MAX_CLOCK_SKEW]
+        for other in (self.state.last_good, *past):
+            reason = reason or flagging.get_flag_reason(info, origin, other, self.settings.max_key_loss_percent)
+        if self._is_uncompared():
+            reason = reason or "it cannot be compared with the previous snapshots, whose manifests are unreadable"
+        if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
+            self.report.warnings.append(
+                f"The last valid snapshot, {last_manifest.get('name')}, is from the cluster "
+                f"{last_manifest.get('cluster_id')}, but this one is from {origin.cluster_id}. If two clusters share "
+                "a destination, each needs its own prefix."
+            )
+        if reason is not None and self.settings.accept_flagged:
+            self.report.warnings.append(f"Accepted because the accept_flagged option is set: {reason}.")
+            return None
+        return reason
+
+    def _is_uncompared(self) -> bool:
+        lost = (upload.has_lost_manifests for upload in self.uploads if upload.destination.required)
+        return self.state.last_good is None and any(lost)
+
+    def _compare_with_own(self, info: SnapshotInfo, origin: Origin) -> str | None:
+        """Return the reason to flag a snapshot, compared with the last healthy snapshot that this host took."""
+        return flagging.get_flag_reason(info, origin, self.state.last_good, self.settings.max_key_loss_percent)
+
+    def _find_last_valid_manifest(self) -> dict[str, Any] | None:
+        """Return the newest valid manifest found in any destination or in the local state file."""
+        candidates = (*(upload.last_good for upload in self.uploads), self.state.last_good)
+        # If this host's snapshot is flagged, the store may be right. The next snapshot must then be flagged too.
+        manifests = [manifest for manifest in candidates if manifest and not manifest.get("flagged")]
+        past_manifests = [
+            manifest for manifest in manifests if _parse_taken_at(manifest) <= self.started + MAX_CLOCK_SKEW
+        ]
+        return max(past_manifests or manifests, key=_parse_taken_at, default=None)
+
+    def _set_result(self, snapshot: take.VerifiedSnapshot | None) -> None:
+        """Set the report's result and problem. If `snapshot` is None (check mode), only the destinations count."""
+        succeeded = [upload for upload in self.uploads if (upload.verified if snapshot else upload.problem is None)]
+        failed = [upload for upload in self.uploads if upload not in succeeded and upload.destination.required]
+        problems: list[str] = []
+        if snapshot is not None and snapshot.flagged and succeeded:
+            problems.append(
+                f"{snapshot.manifest['name']} was stored, but flagged: {snapshot.flagged}. A recovery does not use it "
+                "as the latest snapshot, and no old snapshot was deleted. Find out what happened to Vault. If the "
+                "change was intended, run the backup once with the accept_flagged option (agent: --accept-flagged)."
+            )
+        if failed or not succeeded:
+            self.report.error_type = StoreError.__name__
+            labels = ", ".join(upload.label for upload in succeeded) or "none"
+            qualifier = "with a verified copy of the new snapshot" if snapshot else "that responded"
+            problems.append(
+                f"The run failed because {len(failed) or len(self.uploads)} of {len(self.uploads)} destinations "
+                f"failed: {take.format_problems(failed or self.uploads)} No old snapshot was deleted. Destinations "
+                f"{qualifier}: {labels}."
+            )
+        self.report.problem = " ".join(problems) or None
+        flagged = snapshot is not None and snapshot.flagged and succeeded
+        self.report.result = "flagged" if flagged else "failed" if problems else "success"
+        self.report.warnings += [
+            f"The optional destination {upload.label} failed: {upload.problem}"
+            for upload in self.uploads
+            if upload not in (*succeeded, *failed)
+        ]
+
+    def record(self, ended: datetime) -> None:
+        """Record the run for the next run and for Prometheus.
+
+        A failure is only a warning, because the snapshot copies are already stored.
+        """
+        report, state = self.report, self.state
+        state.last_run = ended.timestamp()
+        if report.snapshot is not None:
+            state.last_snapshot = report.snapshot
+        if report.result == "success":
+            state.last_success = ended.timestamp()
+            due = state.read_back_is_due(self.settings.read_back_every)
+            state.runs_since_read_back = 0 if due else state.runs_since_read_back + 1
+        try:
+            if not self.state_error:
+                save(self.settings.state_directory, state)
+        except FileError as error:
+            report.warnings.append(str(error))
+        if self.settings.metrics_file:
+            _write_metrics(report, state, self.uploads, self.settings.metrics_file, ended, self.settings.name)
+
+
+def _load_previous_state(config: Mapping[str, Any]) -> State:
+    """Return the state of previous runs, even if the configuration is invalid."""
+    with suppress(FileError, KeyError, TypeError):
+        return load(Path(config["state_directory"]))
+    return State()
+
+
+def _write_metrics(report: Report, state: State, uploads: list[Upload], path: Path, ended: datetime, name: str) -> None:
+    try:
+        textfile.write(path, metrics.describe_run(report.result, report.duration, state, uploads, ended, name))
+    except FileError as error:
+        report.warnings.append(f"Cannot write the metrics of this run: {error}")
+
+
+def _parse_taken_at(manifest: Mapping[str, Any] | None) -> datetime:
+    try:
+        timestamp = datetime.fromisoformat(str((manifest or {}).get("taken_at")))
+    except ValueError:
+        return datetime.fromtimestamp(0, timezone.utc)
+    return timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=timezone.utc)

@@ -1,0 +1,126 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Apply the retention rules to a store. One invalid or undeletable snapshot does not affect the other snapshots."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import suppress
+from datetime import datetime, timedelta
+from typing import Any
+
+from ..base.errors import FileError, NewerFormatError
+from ..snapshot.names import UNKNOWN_TIME
+from ..stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, get_restore_test_name
+from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, affects_one_item, get_time, may_affect_one_item
+from .generations import read_generations
+from .retention import Retention, select_for_deletion
+
+MAX_FAILED_DELETIONS = 3
+"""This many consecutive failures, other than refusals, indicate a problem with the store itself."""
+
+
+def select_expired(
+    store: Store,
+    entries: Sequence[StoredSnapshot],
+    now: datetime,
+    rule: Retention,
+    cluster_id: str | None,
+    own_names: Collection[str],
+    on_skip: Callable[[Copy, str], None],
+    newest: Collection[str] = (),
+) -> list[StoredSnapshot]:
+    """Return the snapshots to delete, oldest first.
+
+    Only a snapshot whose manifest has this cluster's ID counts or is deleted. If a manifest is lost, damaged or has no
+    ID, the snapshot is deleted only if this host remembers that it took it.
+
+    Anyone who can write to the store can add files that look like valid snapshots. The rules are therefore applied
+    twice: first counting all valid snapshots, then counting only those that this host took. A snapshot is deleted only
+    if both passes select it.
+
+    Args:
+        entries: all snapshots in the store, newest first.
+        cluster_id: ID of the cluster, which a restore preserves.
+        own_names: names of the valid snapshots that this host took, including the new one.
+        on_skip: function that receives each copy with an unreadable manifest, and the reason.
+        newest: name of this host's newest snapshot of each key generation, from its state. Manifests may be forged.
+
+    Raises:
+        FileError: the store cannot be read.
+    """
+    generations = read_generations(Copy(store, entry) for entry in entries if rule.keep_key_generations)
+    protected = set(generations.pop(None, ()))
+    protected.update(entry for entry in entries if rule.keep_key_generations and entry.name in newest)
+    for snapshots in generations.values():
+        protected.update([snapshots[0], *[entry for entry in snapshots if entry.name in own_names][:1]])
+    # A forged manifest can cause a healthy snapshot of this host to be flagged.
+    flagged = set(entries).difference(*generations.values()) if rule.keep_key_generations else set()
+    own_flagged = (Copy(store, entry) for entry in flagged if entry.name in own_names)
+    protected.update(snapshots[0] for snapshots in read_generations(own_flagged, with_flagged=True).values())
+
+    failures: set[StoredSnapshot] = set()
+
+    def is_own(entry: StoredSnapshot, manifest: dict[str, Any] | None) -> bool:
+        recorded = (manifest or {}).get("cluster_id")
+        return recorded == cluster_id if recorded else entry.name in own_names
+
+    def skip(copy: Copy, error: FileError) -> None:
+        if not may_affect_one_item(error):
+            failures.add(copy.entry)
+        if len(failures) >= MAX_UNREADABLE_MANIFESTS:
+            raise error
+        protected.add(copy.entry)
+        on_skip(copy, str(error))
+
+    def is_valid(entry: StoredSnapshot) -> bool:
+        copy = Copy(store, entry, entries)
+        try:
+            manifest = copy.compared_manifest()
+        except FileError as error:
+            skip(copy, error)
+            return False
+        failures.clear()
+        return manifest is not None and not manifest.get("flagged") and is_own(entry, manifest)
+
+    def may_delete(entry: StoredSnapshot) -> bool:
+        copy = Copy(store, entry)
+        try:
+            manifest = copy.manifest() if entry.has_manifest else None
+        except FileError as error:
+            if affects_one_item(error) and entry.name in own_names and not isinstance(error, NewerFormatError):
+                return True
+            skip(copy, error)
+            return False
+        failures.clear()
+        # A name that an operator chose may claim an earlier time than the manifest.
+        return is_own(entry, manifest) and (now - get_time(manifest)) / timedelta(days=1) > rule.max_age_days
+
+    dated = [entry for entry in entries if entry.taken_at != UNKNOWN_TIME]
+    expired = select_for_deletion(dated, now, rule, is_valid)
+    confirmed = set(select_for_deletion(dated, now, rule, lambda entry: entry.name in own_names))
+    return [entry for entry in expired if entry in confirmed and entry not in protected and may_delete(entry)]
+
+
+def delete_snapshots(store: Store, entries: Sequence[StoredSnapshot]) -> Iterator[str]:
+    """Delete the snapshots, and yield the name of each deleted one. Raises the first FileError at the end."""
+    errors: list[FileError] = []
+    failure_count = 0
+    for entry in entries:
+        try:
+            store.delete(entry.name)
+        except FileError as error:
+            errors.append(error)
+            is_refused = may_affect_one_item(error) or isinstance(error.__cause__, (IsADirectoryError, PermissionError))
+            failure_count += not is_refused and len(entry.name.encode()) <= MAX_NAME_BYTES
+            if failure_count >= MAX_FAILED_DELETIONS:
+                break
+        else:
+            failure_count = 0
+            if entry.has_restore_test:
+                with suppress(FileError):
+                    store.delete(get_restore_test_name(entry.name))
+            yield entry.name
+    if errors:
+        raise errors[0]

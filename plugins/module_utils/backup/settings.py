@@ -1,0 +1,173 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Configuration of a backup, validated before the run starts."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from ..base.errors import ConfigError
+from ..stores import open_store
+from ..stores.base import Store
+from ..vault.approle import check_role_path
+from ..vault.connection import Connection
+from ..vault.products import read_variable
+from .retention import Retention
+
+_ENVIRONMENT_FALLBACKS = {
+    "url": "ADDR",
+    "ca_cert": "CACERT",
+    "namespace": "NAMESPACE",
+    "tls_server_name": "TLS_SERVER_NAME",
+}
+_NUMERIC_OPTIONS = {
+    "first_byte_timeout": (600.0, 0.0),
+    "max_key_loss_percent": (50.0, 0.0),
+    "read_back_every": (7, 0),
+    "min_interval": (0.0, 0.0),
+}
+"""Default and minimum of each option."""
+
+_KNOWN_OPTIONS = {
+    "name",
+    "vault",
+    "destinations",
+    "state_directory",
+    "metrics_file",
+    "only_on_leader",
+    "accept_flagged",
+    "seal_key_id",
+    "recovery_role",
+    *_NUMERIC_OPTIONS,
+}
+
+
+@dataclass(frozen=True)
+class Destination:
+    """A store for a copy of the snapshot.
+
+    Attributes:
+        required: whether the run fails if this store does not get a verified copy.
+        retention: retention rules. If None, no snapshot is deleted.
+        interval: seconds between two copies. With 0, the store gets a copy in every run.
+    """
+
+    store: Store
+    required: bool = True
+    retention: Retention | None = None
+    interval: float = 0
+
+
+@dataclass(frozen=True)
+class Settings:
+    """Configuration of a run.
+
+    Attributes:
+        vault: connection and login options, with the same names as in the modules.
+        state_directory: directory for the lock and for the state that the next run needs.
+        metrics_file: path of the metrics file for node_exporter. If None, no metrics are written.
+        only_on_leader: skip the run if the node at vault.url is not the leader.
+        first_byte_timeout: seconds to wait for the first byte of the snapshot.
+        max_key_loss_percent: maximum percentage of keys that may be lost between two snapshots.
+        read_back_every: how often to verify the copies by downloading them in full, as a number of runs. 0 means never.
+            Copies in a store that reports no checksums are always downloaded.
+        min_interval: minimum time between backups, in seconds. The run is skipped if every required destination has a
+            more recent valid snapshot.
+        accept_flagged: accept a snapshot that would be flagged, for a single run.
+        seal_key_id: seal key ID to record in the manifest. Vault does not report it.
+        recovery_role: path of the AppRole used to log in during a recovery. The manifest records the age of its secret
+            IDs.
+        name: name of the cluster in the metrics, if this host backs up several clusters.
+    """
+
+    vault: Mapping[str, Any]
+    connection: Connection
+    destinations: list[Destination]
+    state_directory: Path
+    metrics_file: Path | None
+    only_on_leader: bool
+    first_byte_timeout: float
+    max_key_loss_percent: float
+    read_back_every: int
+    min_interval: float
+    accept_flagged: bool
+    seal_key_id: str | None
+    recovery_role: str | None
+    name: str = ""
+
+    @classmethod
+    def from_config(cls, config: Mapping[str, Any], environ: Mapping[str, str]) -> Settings:
+        """Validate a configuration. Raises ConfigError, StoreError or VaultConfigError."""
+        unknown = sorted(set(config) - _KNOWN_OPTIONS)
+        if unknown:
+            raise ConfigError(
+                f"Unknown configuration option '{unknown[0]}'. Valid options: {', '.join(sorted(_KNOWN_OPTIONS))}."
+            )
+        for name in ("only_on_leader", "accept_flagged"):
+            if not isinstance(config.get(name), (bool, type(None))):
+                raise ConfigError(f"Configuration option '{name}' is {config[name]!r} but must be true or false.")
+        if not config.get("state_directory"):
+            raise ConfigError("The configuration needs state_directory, a directory for the lock and the state.")
+        vault = dict(config.get("vault") or {})
+        for name, variable in _ENVIRONMENT_FALLBACKS.items():
+            # Empty options do not fall back to the environment, because an empty namespace is the root namespace.
+            if vault.get(name) is None:
+                vault[name] = read_variable(environ, variable)
+        return cls(
+            vault=vault,
+            connection=Connection.from_options(vault),
+            destinations=_parse_destinations(config.get("destinations")),
+            state_directory=Path(config["state_directory"]),
+            metrics_file=cls.metrics_path(config),
+            only_on_leader=bool(config.get("only_on_leader")),
+            accept_flagged=bool(config.get("accept_flagged")),
+            name=str(config.get("name") or ""),
+            seal_key_id=config.get("seal_key_id"),
+            recovery_role=check_role_path(config["recovery_role"]) if config.get("recovery_role") else None,
+            **{name: _read_number(config, name) for name in _NUMERIC_OPTIONS},
+        )
+
+    @staticmethod
+    def metrics_path(config: Mapping[str, Any]) -> Path | None:
+        """Return the path of the metrics file, even if other options are invalid."""
+        return Path(config["metrics_file"]) if config.get("metrics_file") else None
+
+
+def _read_number(config: Mapping[str, Any], name: str) -> Any:
+    default, minimum = _NUMERIC_OPTIONS[name]
+    value = default if config.get(name) is None else config[name]
+    if isinstance(value, bool) or not isinstance(value, (int, type(default))) or not value >= minimum:
+        raise ConfigError(
+            f"Configuration option '{name}' is {value!r} but must be a number greater than or equal to {minimum:g}."
+        )
+    return value
+
+
+def _parse_destinations(entries: Any) -> list[Destination]:
+    if not entries:
+        raise ConfigError("The configuration has no destination. Add one, with its type, to the destinations option.")
+    destinations = []
+    for options in entries:
+        rule, hours = options.get("retention"), options.get("interval_hours") or 0
+        if isinstance(hours, bool) or not isinstance(hours, (int, float)) or not hours >= 0:
+            raise ConfigError(f"The option interval_hours is {hours!r}, but must be a positive number.")
+        destinations.append(
+            Destination(
+                store=open_store(options),
+                required=options.get("required") is not False,
+                retention=Retention.from_options(rule) if rule else None,
+                interval=hours * 3600,
+            )
+        )
+    intervals = [destination.interval for destination in destinations]
+    if any(intervals) and not any(one.required and not one.interval for one in destinations):
+        raise ConfigError("One required destination must get every snapshot. Remove its option interval_hours.")
+    labels = [destination.store.label for destination in destinations]
+    duplicates = sorted({label for label in labels if labels.count(label) > 1})
+    if duplicates:
+        raise ConfigError(f"The configuration lists the destination {duplicates[0]} twice. Remove one entry.")
+    return destinations

@@ -1,0 +1,143 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A snapshot store in Azure Blob Storage. Source: the documentation of azure-storage-blob 12.
+
+Azure checks the MD5 of each block, but computes no checksum of a whole blob. Every new copy is therefore read back.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from functools import cached_property
+from typing import Any, Optional
+from urllib.parse import urlsplit
+
+from ..base.errors import StoreError
+from ..net.ca_file import find_system_trust_store
+from .objects import Item, ObjectStore, Protection, configure_session, make_import_error
+
+
+class _Upload:
+    """Stages blocks. They become a blob only with the commit of their list."""
+
+    def __init__(self, blob: Any, part_size: int, arguments: Mapping[str, Any]) -> None:
+        self._blob, self._part_size, self._arguments = blob, part_size, arguments
+        self._buffer = bytearray()
+        self.block_ids: list[str] = []
+
+    def write(self, data: bytes) -> None:
+        self._buffer += data
+        if len(self._buffer) >= self._part_size:
+            self.flush()
+
+    def flush(self) -> None:
+        if self._buffer:
+            # With random IDs, two uploads of one name cannot mix their blocks.
+            self.block_ids.append(os.urandom(16).hex())
+            self._blob.stage_block(self.block_ids[-1], bytes(self._buffer), validate_content=True, **self._arguments)
+            self._buffer.clear()
+
+
+class AzureStore(ObjectStore):
+    """A container, or a prefix in a container. Raises StoreError if the SDK is missing."""
+
+    key_option = "encryption_scope"
+
+    def __init__(self, options: Mapping[str, Any]) -> None:
+        url = urlsplit(options["endpoint_url"])
+        super().__init__(options, f"azure://{url.netloc}{url.path.rstrip('/')}/{options['container']}")
+        if options.get("storage_class", "Hot") not in ("Hot", "Cool", "Cold"):
+            raise StoreError(f"The storage_class of {self.label} must be Hot, Cool or Cold, which can be read back.")
+        try:
+            import azure.storage.blob  # noqa: PLC0415 - optional, and slow to import
+
+            if not options.keys() & {"account_key", "sas_token"}:
+                import azure.identity  # noqa: F401, PLC0415
+        except ImportError as error:
+            raise make_import_error("the type azure", "azure-storage-blob azure-identity", error) from error
+
+    @cached_property
+    def _container(self) -> Any:
+        import requests  # noqa: PLC0415
+        from azure.core.pipeline.transport import RequestsTransport  # noqa: PLC0415
+        from azure.storage.blob import ContainerClient, ExponentialRetry  # noqa: PLC0415
+
+        options, url = self.options, urlsplit(self.options["endpoint_url"])
+        credential: Any = options.get("sas_token")
+        if "account_key" in options:
+            account = url.path.strip("/") or str(url.hostname).partition(".")[0]
+            credential = {"account_name": account, "account_key": options["account_key"]}
+        elif not credential:
+            from azure.identity import DefaultAzureCredential  # noqa: PLC0415
+
+            credential = DefaultAzureCredential()
+        transport = RequestsTransport(
+            session=configure_session(requests.Session(), options),
+            connection_verify=options.get("ca_cert") or find_system_trust_store(),
+            connection_timeout=self.timeout,
+            read_timeout=self.timeout,
+        )
+        # By default, the first retry waits for 15 seconds.
+        retries = ExponentialRetry(initial_backoff=0, increment_base=2, retry_total=self.retries, random_jitter_range=0)
+        return ContainerClient(
+            options["endpoint_url"],
+            options["container"],
+            credential,
+            transport=transport,
+            retry_policy=retries,
+            permit_redirects=False,
+            max_single_get_size=self.part_size,
+            max_chunk_get_size=self.part_size,
+        )
+
+    @contextmanager
+    def upload(self, key: str, *, is_manifest: bool) -> Iterator[_Upload]:
+        from azure.core import MatchConditions  # noqa: PLC0415
+        from azure.core.exceptions import HttpResponseError  # noqa: PLC0415
+        from azure.storage.blob import ImmutabilityPolicy, StandardBlobTier  # noqa: PLC0415
+
+        blob = self._container.get_blob_client(key)
+        arguments: dict[str, Any] = {"encryption_scope": self.options.get("encryption_scope")}
+        yield (upload := _Upload(blob, self.part_size, dict(arguments)))
+        upload.flush()
+        if retention := self.get_retention(key):
+            arguments["immutability_policy"] = ImmutabilityPolicy(policy_mode=retention[0], expiry_time=retention[1])
+        if not is_manifest:
+            arguments["match_condition"] = MatchConditions.IfMissing
+            if tier := self.options.get("storage_class"):
+                arguments["standard_blob_tier"] = StandardBlobTier(tier)
+        try:
+            blob.commit_block_list(upload.block_ids, **arguments)
+        except HttpResponseError as error:
+            # If the response to the commit is lost, its retry finds this upload's own blob.
+            is_own = error.status_code in (409, 412) and upload.block_ids and not is_manifest
+            if not is_own or [block.id for block in blob.get_block_list()[0]] != upload.block_ids:
+                raise
+
+    def download(self, key: str) -> Iterator[bytes]:
+        # The SDK requests all parts with the ETag of the first one.
+        yield from self._container.download_blob(key, decompress=False).chunks()
+
+    def list_items(self, prefix: str) -> Iterator[Item]:
+        blobs = self._container.walk_blobs(prefix or None, delimiter="/")
+        return (Item(blob.name, int(blob.size)) for blob in blobs if not blob.name.endswith("/"))
+
+    def describe(self, key: str) -> tuple[Item, Protection]:
+        blob = self._container.get_blob_client(key).get_blob_properties()
+        policy = blob.immutability_policy
+        protection = Protection(blob.encryption_scope, policy.policy_mode, policy.expiry_time)
+        return Item(key, int(blob.size)), protection
+
+    def remove(self, key: str) -> None:
+        self._container.delete_blob(key, delete_snapshots="include")
+
+    def is_protected(self) -> bool:
+        properties = self._container.get_container_properties()
+        return bool(properties.has_immutability_policy or properties.immutable_storage_with_versioning_enabled)
+
+    def get_status(self, error: BaseException) -> Optional[int]:
+        status = getattr(error, "status_code", None)
+        return status if isinstance(status, int) else None

@@ -1,0 +1,184 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The interface of all snapshot stores."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Container, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any, Protocol
+
+from ..base.errors import StoreError
+from ..snapshot.names import SUFFIX, taken_at
+
+MANIFEST_SUFFIX = ".json"
+LOCK = "recovery-lock-{}" + SUFFIX
+"""Lock name template, filled with the recovery ID. A lock is a manifest without a snapshot, so listings omit it."""
+
+MAX_NAME_BYTES = 200
+"""Maximum length of a snapshot name in bytes.
+
+A file system allows 255, but manifests and partial files have longer names.
+"""
+
+_NAME_PUNCTUATION = " ._-+:,@"
+_SIZE_TOLERANCE = 1024 * 1024
+
+
+@dataclass(frozen=True)
+class StoredSnapshot:
+    """A snapshot in a listing.
+
+    Attributes:
+        name: ``<cluster>-<YYYYmmddTHHMMSSZ>.snap``, without directory or prefix.
+        taken_at: Time in UTC, or `names.UNKNOWN_TIME`. A store knows only the time in the name. `catalog` replaces it
+            with the time in the manifest or the archive. A modification time never counts, because a copy changes it.
+        size: Size of the archive in bytes.
+        has_manifest: True if ``<name>.json`` exists. A backup writes it last, after it has verified the copy. A
+            snapshot without a manifest was never verified in this store.
+        has_restore_test: True if the result of a restore test exists, see `get_restore_test_name`.
+        index: Raft index, or 0 if it was not read.
+    """
+
+    name: str
+    taken_at: datetime
+    size: int
+    has_manifest: bool
+    has_restore_test: bool = False
+    index: int = 0
+
+
+class Writer(Protocol):
+    """Receive the data of a snapshot during the upload."""
+
+    def write(self, data: bytes) -> None:
+        """Write the next bytes. Raise StoreError if that fails."""
+
+
+class Store(Protocol):
+    """A snapshot store. Every method raises StoreError if the store is unreachable or refuses the operation.
+
+    Attributes:
+        label: Name of the store in messages, metrics and results: ``/var/backups/vault``, ``s3://bucket/prefix``.
+    """
+
+    label: str
+
+    def writer(self, name: str) -> AbstractContextManager[Writer]:
+        """Return a context manager that stores the complete snapshot when its block succeeds, and nothing otherwise.
+
+        It fails at the start of the block if the name exists, because no snapshot is ever overwritten.
+        """
+
+    def list_snapshots(self) -> list[StoredSnapshot]:
+        """Return all complete snapshots, newest first."""
+
+    def look_up(self, name: str) -> StoredSnapshot:
+        """Return one snapshot without listing the store. Raise StoreError if the snapshot does not exist."""
+
+    def reader(self, name: str) -> AbstractContextManager[Iterator[bytes]]:
+        """Return a context manager that streams the bytes of a snapshot."""
+
+    def checksum_matches(self, name: str, sha256: str) -> bool | None:
+        """Return whether the store's checksum matches the written data, or None if the store reports no checksum."""
+
+    def check_protection(self, name: str) -> list[str]:
+        """Compare the encryption and the object lock of a new snapshot with the options, and return warnings.
+
+        Raise StoreError if a protection is missing and the options require it.
+        """
+
+    def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
+        """Write ``<name>.json``."""
+
+    def read_manifest(self, name: str) -> dict[str, Any] | None:
+        """Return the content of ``<name>.json``, or None if the file does not exist."""
+
+    def list_locks(self) -> list[str]:
+        """Return the names of the manifests that are recovery locks."""
+
+    def delete(self, name: str) -> None:
+        """Delete the manifest, then the snapshot. If this is interrupted, the snapshot counts as not verified."""
+
+    def clean(self, older_than: timedelta) -> list[str]:
+        """Remove the incomplete data left by killed runs, and return a description of each removed item."""
+
+    def warnings(self) -> list[str]:
+        """Return a warning for each recommended setting that this store does not have."""
+
+
+def get_restore_test_name(name: str) -> str:
+    """Return the name under which a snapshot's restore test is stored. Like a lock, it is only a manifest."""
+    return f"{name[: -len(SUFFIX)]}.restore-test{SUFFIX}"
+
+
+def is_valid_name(name: str) -> bool:
+    """Return True if this is a valid name for a snapshot."""
+    # Ansible expands $NAME in every path, and an operator may paste a name into a shell or into a variable.
+    # File managers add a number such as (1). zsh can run other text in parentheses as a command.
+    characters = set(re.sub(r"\([0-9]+\)", "", name))
+    return (
+        name.endswith(SUFFIX)
+        and not name.startswith(".")
+        # In an unquoted name, this would be a command-line option.
+        and not re.search(" -[^ ]", name)
+        # The categories are letters, marks such as accents, and numbers.
+        and all(char in _NAME_PUNCTUATION or unicodedata.category(char)[0] in "LMN" for char in characters)
+    )
+
+
+def find_ignored_names(names: Iterable[str]) -> list[str]:
+    """Return the names that end like a snapshot, but are not valid. Keys below another prefix are left out."""
+    return [name for name in names if name.endswith(SUFFIX) and "/" not in name and not is_valid_name(name)]
+
+
+def check_name(name: str) -> None:
+    """Raise StoreError if the name of a snapshot is invalid, points outside the store, or is hidden."""
+    if not is_valid_name(name):
+        raise StoreError(
+            f"{name!r} is not a valid snapshot name. It must end in {SUFFIX}, and may contain only letters, digits, "
+            f"spaces, numbers in parentheses and the characters {_NAME_PUNCTUATION.strip()}. It must not start with a "
+            "dot, and no word after a space may start with a hyphen. Rename the snapshot and its manifest."
+        )
+    if len(name.encode()) > MAX_NAME_BYTES:
+        raise StoreError(
+            f"{name!r} is too long for a snapshot name: the limit is {MAX_NAME_BYTES} bytes, to leave room for the "
+            "manifest suffix. Rename it, or use another snapshot."
+        )
+
+
+def make_exists_error(location: object) -> StoreError:
+    """Return the error for a write to the name of an existing snapshot."""
+    return StoreError(
+        f"{location} already exists and was not overwritten. Check the clock of this host, and run this again."
+    )
+
+
+def describe_object(name: str, size: int, has_manifest: bool, has_test: bool = False) -> StoredSnapshot:
+    """Return the snapshot for an object in a bucket. The size in bytes comes from the service, and may be absurd."""
+    return StoredSnapshot(name, taken_at(name), min(max(size, 0), 2**63 - 1), has_manifest, has_test)
+
+
+def has_neighbors(name: str, names: Container[str]) -> tuple[bool, bool]:
+    """Return whether a listing has the manifest of a snapshot, and the result of its restore test."""
+    return name + MANIFEST_SUFFIX in names, get_restore_test_name(name) + MANIFEST_SUFFIX in names
+
+
+def limit_size(chunks: Iterable[bytes], name: str, size: int) -> Iterator[bytes]:
+    """Yield the chunks of a snapshot. Raise StoreError if they clearly exceed its expected size in bytes."""
+    received = 0
+    for chunk in chunks:
+        received += len(chunk)
+        if received > size + _SIZE_TOLERANCE:
+            raise StoreError(f"Cannot read {name}: the store sends more than the expected {size} bytes.")
+        yield chunk
+
+
+def sort_newest_first(entries: Iterable[StoredSnapshot]) -> list[StoredSnapshot]:
+    """Return the snapshots, newest first. Snapshots taken in the same second are ordered by name."""
+    return sorted(entries, key=lambda stored: (stored.taken_at, stored.name), reverse=True)

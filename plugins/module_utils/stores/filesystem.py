@@ -1,0 +1,233 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A snapshot store in a local or mounted directory."""
+
+from __future__ import annotations
+
+import fnmatch
+import os
+import re
+import shutil
+import stat
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from datetime import timedelta
+from itertools import islice
+from pathlib import Path
+from typing import IO, Any
+
+from ..base.errors import InvalidResponseError, RefusedError, StoreError
+from ..base.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
+from ..base.paths import make_directory, remove_file
+from ..snapshot.manifest import read_manifest
+from ..snapshot.names import taken_at
+from .base import (
+    LOCK,
+    MANIFEST_SUFFIX,
+    StoredSnapshot,
+    check_name,
+    find_ignored_names,
+    has_neighbors,
+    is_valid_name,
+    make_exists_error,
+    sort_newest_first,
+)
+
+MAX_ENTRIES = 250_000
+"""Limit for the files in the directory. A listed snapshot needs about 2 KiB of memory."""
+_CHUNK = 1024 * 1024
+_OWN_PARTIAL = re.compile(r"\..+\.snap(\.json)?\.[0-9a-f]{16}\.partial")
+"""The temporary names of `new_file`. Another program may be writing a file with a similar name."""
+
+
+def _open_regular(path: str, _flags: int) -> int:
+    """Open a file for reading. Refuse a link or a FIFO, which the listing omits too. Raises OSError."""
+    handle = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
+    if not stat.S_ISREG(os.fstat(handle).st_mode):
+        os.close(handle)
+        raise OSError(0, f"{path} is not a regular file")
+    return handle
+
+
+class _FileWriter:
+    """Raise StoreError if a write fails, so that a full disk does not abort the uploads to other destinations."""
+
+    def __init__(self, file: IO[bytes], path: Path) -> None:
+        self._file = file
+        self._path = path
+
+    def write(self, data: bytes) -> None:
+        try:
+            self._file.write(data)
+        except OSError as error:
+            raise StoreError(
+                f"Cannot write {self._path}: {explain(error)}. The file was not created. Free some space or choose "
+                "another directory, then run this again."
+            ) from error
+
+
+class FilesystemStore:
+    """A directory. The first write creates it with mode 0700 if its parent directory exists."""
+
+    def __init__(self, path: str) -> None:
+        self.label = path
+        self._directory = Path(path)
+        self.ignored_names: list[str] = []
+        """Snapshots that the last listing left out because of their names."""
+
+    @contextmanager
+    def writer(self, name: str) -> Iterator[_FileWriter]:
+        path = self._path(name)
+        self._make_directory()
+        if os.path.lexists(path):
+            raise make_exists_error(path)
+        with new_file(path) as file:
+            yield _FileWriter(file, path)
+
+    def list_snapshots(self) -> list[StoredSnapshot]:
+        try:
+            with os.scandir(self._directory) as entries:
+                files = {
+                    entry.name: entry for entry in islice(entries, MAX_ENTRIES) if entry.is_file(follow_symlinks=False)
+                }
+                if next(entries, None):
+                    raise InvalidResponseError(
+                        f"Cannot list {self._directory}: it has more than {MAX_ENTRIES} entries. Move the files "
+                        "that are not snapshots to another directory, or request a snapshot by name."
+                    )
+            self.ignored_names = find_ignored_names(files)
+            snapshots = []
+            for name, entry in files.items():
+                if is_valid_name(name):
+                    # Retention may delete a snapshot after the scan.
+                    with suppress(FileNotFoundError):
+                        status = entry.stat(follow_symlinks=False)
+                        neighbors = has_neighbors(name, files)
+                        snapshots.append(StoredSnapshot(name, taken_at(name), status.st_size, *neighbors))
+        except FileNotFoundError:
+            self._check_parent()
+            return []
+        except OSError as error:
+            raise self._unreadable(error) from error
+        return sort_newest_first(snapshots)
+
+    def look_up(self, name: str) -> StoredSnapshot:
+        path = self._path(name)
+        try:
+            status = path.lstat()
+        except OSError as error:
+            raise StoreError(f"Cannot read {path}: {explain(error)}.") from error
+        if not stat.S_ISREG(status.st_mode):
+            raise StoreError(f"Cannot read {path}: it is not a regular file.")
+        has_manifest = os.path.lexists(self._path(name, MANIFEST_SUFFIX))
+        return StoredSnapshot(name, taken_at(name), status.st_size, has_manifest)
+
+    @contextmanager
+    def reader(self, name: str) -> Iterator[Iterator[bytes]]:
+        path = self._path(name)
+        try:
+            # Check only the file, not its directories: a recovery must be able to read a mounted store with any owner.
+            file = open(path, "rb", opener=_open_regular)  # noqa: SIM115 - closed below
+        except FileNotFoundError as error:
+            raise StoreError(
+                f"{path} does not exist. List the snapshots in this store, and use one of them."
+            ) from error
+        except OSError as error:
+            raise self._unreadable(error) from error
+        with file:
+            yield self._chunks(file)
+
+    def checksum_matches(self, name: str, sha256: str) -> bool | None:  # noqa: ARG002 - Store interface
+        """Return None, because a file system reports no checksum. The caller reads the file back."""
+        return None
+
+    def check_protection(self, name: str) -> list[str]:  # noqa: ARG002 - Store interface
+        """Return no warnings, because a directory has no options for encryption or object lock."""
+        return []
+
+    def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
+        self._make_directory()
+        write_json(self._path(name, MANIFEST_SUFFIX), manifest)
+
+    def read_manifest(self, name: str) -> dict[str, Any] | None:
+        return read_manifest(self._path(name))
+
+    def list_locks(self) -> list[str]:
+        try:
+            names = fnmatch.filter(os.listdir(self._directory), LOCK.format("*") + MANIFEST_SUFFIX)
+        except FileNotFoundError:
+            return []
+        except OSError as error:
+            raise self._unreadable(error) from error
+        return [name[: -len(MANIFEST_SUFFIX)] for name in names]
+
+    def delete(self, name: str) -> None:
+        try:
+            remove_file(self._path(name, MANIFEST_SUFFIX))
+            remove_file(self._path(name))
+            sync_directory(self._directory)
+        except OSError as error:
+            raise StoreError(
+                f"Cannot delete {name} in {self._directory}: {explain(error)}. Check the directory's owner, mode and "
+                "mount."
+            ) from error
+
+    def clean(self, older_than: timedelta) -> list[str]:  # noqa: ARG002 - Store interface
+        """Remove partial files of any age. Keep a locked file, because a process is still writing to it."""
+        partial = sorted(path for path in self._directory.glob(".*.partial") if _OWN_PARTIAL.fullmatch(path.name))
+        return [f"unfinished file {path}" for path in partial if remove_unless_in_use(path)]
+
+    def warnings(self) -> list[str]:
+        try:
+            mode = stat.S_IMODE(self._directory.stat().st_mode)
+            free = shutil.disk_usage(self._directory).free
+        except FileNotFoundError:
+            self._check_parent()
+            return []
+        except OSError as error:
+            raise self._unreadable(error) from error
+        messages = []
+        if mode & 0o077:
+            messages.append(f"{self._directory} has mode {mode:04o}, so other users have access: set its mode to 0700.")
+        largest = max((stored.size for stored in self.list_snapshots()), default=0)
+        if free < 2 * largest:
+            messages.append(
+                f"{self._directory} has {free} bytes free, but two more snapshots may need {2 * largest} bytes. Free "
+                "some space."
+            )
+        return messages
+
+    def _path(self, name: str, suffix: str = "") -> Path:
+        check_name(name)
+        return self._directory / (name + suffix)
+
+    def _chunks(self, file: IO[bytes]) -> Iterator[bytes]:
+        try:
+            while chunk := file.read(_CHUNK):
+                yield chunk
+        except OSError as error:
+            raise StoreError(
+                f"Cannot read {file.name}: {explain(error)}. Check the disk, or use another copy."
+            ) from error
+
+    def _make_directory(self) -> None:
+        self._check_parent()
+        try:
+            make_directory(self._directory)
+        except OSError as error:
+            raise StoreError(
+                f"Cannot create the directory {self._directory}: {explain(error)}. Create it manually."
+            ) from error
+
+    def _check_parent(self) -> None:
+        # Do not create the parent. Its file system may not be mounted yet, and a later mount would hide the snapshots.
+        if not self._directory.parent.is_dir():
+            raise StoreError(
+                f"Cannot use the directory {self._directory}: {self._directory.parent} does not exist. Mount or create "
+                "it."
+            )
+
+    def _unreadable(self, error: OSError) -> StoreError:
+        kind = RefusedError if isinstance(error, PermissionError) else StoreError
+        return kind(f"Cannot read {self._directory}: {explain(error)}. Check its owner, mode and mount.")
