@@ -13,8 +13,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.summary import summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.charts import duration
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.summary import summarize
 from lab import Lab, LabError
 from lab.afternoon import run_canary
 from lab.binaries import server

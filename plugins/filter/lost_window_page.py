@@ -9,8 +9,8 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit import kinds
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import kinds
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import duration
 
 DOCUMENTATION = r"""

@@ -176,9 +176,9 @@ from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
-from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.certificate import CRYPTOGRAPHY_IMPORT_ERROR
-from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.job import Request, run
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.certificate import CRYPTOGRAPHY_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import Request, run
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR

@@ -85,7 +85,7 @@ summary:
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.job import JOB_SPEC, repair
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import JOB_SPEC, repair
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 

@@ -167,9 +167,9 @@ summary:
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.job import JOB_SPEC, review
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.sources import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import JOB_SPEC, review
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.sources import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 _SOURCE: dict[str, Any] = {

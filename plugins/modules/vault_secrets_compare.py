@@ -147,8 +147,12 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.compare import Selection
-from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.job import JOB_SPEC, Job, run_comparison
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import (
+    JOB_SPEC,
+    Job,
+    run_comparison,
+)
 
 
 def _compare(module: SecurityDrModule) -> Mapping[str, Any]:

@@ -110,7 +110,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.job import JOB_SPEC, Job, run_restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import (
+    JOB_SPEC,
+    Job,
+    run_restore,
+)
 
 
 def _restore(module: SecurityDrModule) -> Mapping[str, Any]:

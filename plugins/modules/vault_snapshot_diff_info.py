@@ -90,13 +90,13 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.restored.options import NODE_SPEC, NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.restored.workspace import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NODE_SPEC, NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import compare_snapshots
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import (
     get_default_directory,
     workspace,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.compare import Selection
-from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.job import compare_snapshots
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 

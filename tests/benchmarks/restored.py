@@ -20,7 +20,7 @@ from ssl import create_default_context
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.compare import THREADS
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import THREADS
 from benchmarks._measure import BenchmarkError, Row, Run, main, note, ratio, run
 from lab import Lab
 from lab.pki import write_private

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.node import EphemeralNode
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_node import EphemeralNode
 from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab

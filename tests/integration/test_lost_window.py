@@ -17,9 +17,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit import access, job
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.sources import Source
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AuditError
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import access, job
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.sources import Source
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from cryptography import x509
 from lab import Lab

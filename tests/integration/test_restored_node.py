@@ -22,8 +22,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError, VaultError
-from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.restored.workspace import workspace
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from integration.run_ansible import Ansible
@@ -116,8 +116,8 @@ def test_the_audit_devices_of_a_shamir_snapshot_reach_nothing_on_the_host(
 def test_a_damaged_snapshot_fails_the_test_and_is_passed_over(
     origin: Origin, config: dict[str, Any], ansible: Ansible, tmp_path: Path
 ) -> None:
-    good, settings = take_snapshot(origin.cluster, tmp_path / "store"), job.Settings.from_config(config)
-    passed = job.run(settings, os.environ)
+    good, settings = take_snapshot(origin.cluster, tmp_path / "store"), restore_test.Settings.from_config(config)
+    passed = restore_test.run(settings, os.environ)
     assert (passed["problem"], passed["secrets"]["secret/"]) == (None, 4)
 
     # One flipped bit in the encrypted mount tables, from before the checksums were computed.
@@ -134,7 +134,7 @@ def test_a_damaged_snapshot_fails_the_test_and_is_passed_over(
     write_private(bad, archives.archive(archives.members(state, meta)))
     manifest.write_manifest(bad, verify_file(bad), manifest.Origin(), now)
 
-    report = job.run(settings, os.environ)
+    report = restore_test.run(settings, os.environ)
     assert (report["result"], report["last_passed"]) == ("damaged", passed["last_passed"]), report["problem"]
     assert 'vault_snapshot_restore_result{result="passed"} 0' in (tmp_path / "metrics").read_text()
     fetched = ansible.one("vault_snapshot_fetch", stores=config["stores"], dest=str(tmp_path / "fetched.snap"))

@@ -19,7 +19,11 @@ import hvac
 import pytest
 from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SecretsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.secrets import compare, objects, write_back
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline import (
+    secrets_compare,
+    secrets_objects,
+    secrets_write_back,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from integration.run_ansible import Ansible
@@ -55,25 +59,25 @@ class Incident(NamedTuple):
     directory: Path
 
 
-def connect(origin: Origin, namespace: str | None = None) -> objects.Cluster:
+def connect(origin: Origin, namespace: str | None = None) -> secrets_objects.Cluster:
     connection = Connection(origin.cluster.addresses[0], str(origin.cluster.ca_file), namespace=namespace, proxies={})
-    return objects.Cluster(VaultClient(connection, origin.root_token))
+    return secrets_objects.Cluster(VaultClient(connection, origin.root_token))
 
 
 def dump(origin: Origin) -> dict[str, Any]:
     """Return every object with its value, except for the secret that the test writes all the time."""
     cluster, result = connect(origin), {}
-    for one in objects.list_collections(mounts := cluster.read_mounts()):
-        for name in map(str, compare.walk([(cluster, one)], compare.Selection(["*"]), one.path)):
+    for one in secrets_objects.list_collections(mounts := cluster.read_mounts()):
+        for name in map(str, secrets_compare.walk([(cluster, one)], secrets_compare.Selection(["*"]), one.path)):
             state = cluster.describe(one, name)
-            if state and one.kind == objects.KV2 and state["state"] == "live":
+            if state and one.kind == secrets_objects.KV2 and state["state"] == "live":
                 state["data"] = (cluster.read(f"{one.path}data/{name}") or {})["data"]
             result[one.path + name] = state
     result.pop("secret/busy", None)
     return {**result, **mounts, "role_id": cluster.read(f"{APP}/role-id")}
 
 
-def fill(live: objects.Cluster, has_auth: set[str]) -> None:
+def fill(live: secrets_objects.Cluster, has_auth: set[str]) -> None:
     for kind in has_auth:
         live.write(f"sys/auth/{kind}", {"type": kind})
     live.write("sys/mounts/pki", {"type": "pki"})
@@ -91,7 +95,7 @@ def fill(live: objects.Cluster, has_auth: set[str]) -> None:
             live.write(path, role)
 
 
-def damage(client: hvac.Client, live: objects.Cluster) -> None:
+def damage(client: hvac.Client, live: secrets_objects.Cluster) -> None:
     for name in ("purged", ODD):
         client.adapter.delete(f"/v1/secret/metadata/pay/{quote(name)}")
     for path in ("secret/data/pay/deleted", "kv1/pay/deleted", "sys/policies/acl/deleted", APP, USER, "pki/roles/bare"):
@@ -283,15 +287,15 @@ def test_two_snapshots_are_compared_in_a_namespace(incident: Incident, ansible: 
 def test_a_concurrent_write_wins(incident: Incident, monkeypatch: pytest.MonkeyPatch, is_late: bool) -> None:
     """Another secret of the live cluster plays the part of the snapshot."""
     live, name = connect(incident.origin), f"race/{is_late}"
-    target = objects.Collection(objects.KV2, "secret/")
+    target = secrets_objects.Collection(secrets_objects.KV2, "secret/")
 
     def write(*_arguments: object) -> None:
         live.write(f"secret/data/{name}", {"data": {"value": "theirs"}})
 
     write()
-    seen = objects.fingerprint(objects.KV2, live.describe(target, name))
-    difference = compare.Difference(f"secret/{name}", objects.KV2, "newer", live_version=1, seen=seen)
-    monkeypatch.setattr(write_back, "_check_history", write) if is_late else write()
+    seen = secrets_objects.fingerprint(secrets_objects.KV2, live.describe(target, name))
+    difference = secrets_compare.Difference(f"secret/{name}", secrets_objects.KV2, "newer", live_version=1, seen=seen)
+    monkeypatch.setattr(secrets_write_back, "_check_history", write) if is_late else write()
     with pytest.raises(SecretsError, match="changed since the comparison"):
-        write_back._write_version(live, target, name, difference, {"value": "ours"}, {})
+        secrets_write_back._write_version(live, target, name, difference, {"value": "ours"}, {})
     assert (live.read(f"secret/data/{name}") or {})["data"] == {"value": "theirs"}

@@ -10,7 +10,12 @@ from urllib.parse import quote
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError, VaultError
-from ansible_collections.custodes.security_dr.plugins.module_utils.secrets.objects import KV1, KV2, Cluster, Collection
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_objects import (
+    KV1,
+    KV2,
+    Cluster,
+    Collection,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import authenticate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret

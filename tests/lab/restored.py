@@ -13,9 +13,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.restored.node import download, restored_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.restored.options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.restored.workspace import workspace
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import download, restored_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 

@@ -19,9 +19,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import AlertmanagerServer
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
-from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.certificate import loopback_certificate
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import deadline, transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.spool import Spool
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.certificate import loopback_certificate
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import login
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.endpoints import Endpoint, fetch_peer_chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import cluster

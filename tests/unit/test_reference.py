@@ -13,8 +13,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed 
 from ansible_collections.custodes.security_dr.plugins.module_utils.canary import job as canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import metrics as recovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test import job as restore_test
 from lab.situations import read_rules
 
 ROOT = Path(__file__).resolve().parents[2]

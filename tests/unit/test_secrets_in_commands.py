@@ -19,8 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.redactio
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import format_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.excerpt import extract_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
-from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.node import EphemeralNode
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import mask_values
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_node import EphemeralNode
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import describe_proxy
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import hide_in_server_error

@@ -47,21 +47,21 @@ class RestoreTest:
             import site  # noqa: PLC0415
 
             site.main()
-        from ..restore_test import job  # noqa: PLC0415
+        from ..offline import restore_test  # noqa: PLC0415
 
         config = read_config(options.config, environ)
         try:
-            settings = job.Settings.from_config(config)
+            settings = restore_test.Settings.from_config(config)
             if options.check_config:
                 out.write(f"{options.config} is valid.\n")
                 return OK
             if options.clean:
-                job.clean(settings)
+                restore_test.clean(settings)
                 return OK
             report = (
-                job.run(settings, environ, accept_loss=options.accept_loss)
+                restore_test.run(settings, environ, accept_loss=options.accept_loss)
                 if options.run
-                else job.read_last_report(settings)
+                else restore_test.read_last_report(settings)
             )
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error

@@ -13,7 +13,6 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from typing import Any, Optional
 
-from ..audit.delivery import check_delivery
 from ..base import textfile
 from ..base.errors import (
     ConfigError,
@@ -26,6 +25,7 @@ from ..base.errors import (
 )
 from ..base.files import read_own_json, write_json
 from ..base.untrusted import DataError
+from ..monitoring.canary_audit import check_delivery
 from ..net.deadline import run_within
 from ..notify import heartbeat
 from ..vault.client import VaultClient

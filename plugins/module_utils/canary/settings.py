@@ -11,8 +11,8 @@ from dataclasses import dataclass, field, fields, replace
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ..audit.sources import Source, build_sources
 from ..base.errors import ConfigError
+from ..lost_window.sources import Source, build_sources
 from ..notify import heartbeat
 from ..vault import auth
 from ..vault.audit import CANARY

@@ -14,13 +14,18 @@ from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit import delivery, sources
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.cluster import Mount
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.entries import CutLineError, parse_entry
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.kinds import ADVICE, classify
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.scan import Scan, Window, describe_coverage
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit.spool import Spool, is_confirmed
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError, ResponseTooLargeError
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import sources
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.cluster import Mount
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.entries import CutLineError, parse_entry
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.kinds import ADVICE, classify
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.scan import (
+    Scan,
+    Window,
+    describe_coverage,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.spool import Spool, is_confirmed
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary_audit
 
 TOKEN = "hvs." + "T" * 24
 START = 1_795_485_600
@@ -152,8 +157,8 @@ def test_pages_neither_lose_nor_repeat_a_line(monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_the_canary_finds_only_its_own_entry(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(f"{delivery.__name__}.time.time", lambda: START)
+    monkeypatch.setattr(f"{canary_audit.__name__}.time.time", lambda: START)
     lines = [json.dumps(build_entry(id="real")), "query: operation mentioned"]
     source = simulate_loki(monkeypatch, [(START * 10**9, json.dumps({"log": line})) for line in lines])
-    assert delivery.check_delivery([source], ["real"]) == {"loki": {"found": True, "log_raw": True, "problem": ""}}
-    assert not delivery.check_delivery([source], ["mentioned"])["loki"]["found"]
+    assert canary_audit.check_delivery([source], ["real"]) == {"loki": {"found": True, "log_raw": True, "problem": ""}}
+    assert not canary_audit.check_delivery([source], ["mentioned"])["loki"]["found"]

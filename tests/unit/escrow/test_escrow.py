@@ -20,8 +20,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.escrow import job, node
-from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.isolation import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow, escrow_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_isolation import (
     check_isolation,
     format_isolation_warning,
 )
@@ -78,19 +78,19 @@ ENVIRON = {"PATH": "/bin", "AWS_SECRET_ACCESS_KEY": "s", "VAULT_SEAL_TYPE": "aws
 
 
 def test_the_environment_of_the_nodes() -> None:
-    assert job.kms_node_environment(ENVIRON) == {
+    assert escrow.kms_node_environment(ENVIRON) == {
         "PATH": "/bin",
         "AWS_SECRET_ACCESS_KEY": "s",
         "VAULT_LICENSE_PATH": "/l",
     }
-    assert job.shamir_node_environment(ENVIRON) == {"PATH": "/bin", "VAULT_LICENSE_PATH": "/l"}
+    assert escrow.shamir_node_environment(ENVIRON) == {"PATH": "/bin", "VAULT_LICENSE_PATH": "/l"}
 
 
 # ---- the work directory
 
 
 def test_the_work_directory_is_private_and_is_removed(tmp_path: Path) -> None:
-    with node.temporary_directory(tmp_path) as directory:
+    with escrow_node.temporary_directory(tmp_path) as directory:
         assert directory.stat().st_mode & 0o777 == 0o700
         (directory / "data").write_text("x")
     assert list(tmp_path.iterdir()) == []
@@ -99,20 +99,20 @@ def test_the_work_directory_is_private_and_is_removed(tmp_path: Path) -> None:
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
 def test_a_signal_removes_the_work_directory(tmp_path: Path, number: signal.Signals) -> None:
     before = signal.getsignal(number)
-    with pytest.raises(SystemExit), node.temporary_directory(tmp_path):
+    with pytest.raises(SystemExit), escrow_node.temporary_directory(tmp_path):
         signal.raise_signal(number)
     assert list(tmp_path.iterdir()) == []
     assert signal.getsignal(number) == before
 
 
 def test_the_directory_of_a_killed_run_is_removed_but_an_active_one_is_kept(tmp_path: Path) -> None:
-    stale_directory, active_directory = tmp_path / f"{node.PREFIX}left", tmp_path / f"{node.PREFIX}used"
+    stale_directory, active_directory = tmp_path / f"{escrow_node.PREFIX}left", tmp_path / f"{escrow_node.PREFIX}used"
     for directory in (stale_directory, active_directory):
         directory.mkdir()
         (directory / "lock").touch()
     with (active_directory / "lock").open("rb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        with node.temporary_directory(tmp_path):
+        with escrow_node.temporary_directory(tmp_path):
             assert (stale_directory.exists(), active_directory.exists()) == (False, True)
 
 
@@ -121,8 +121,8 @@ def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytes
     """Merely opening another user's file in /tmp can do harm, for example if it is a tape device."""
     tmp_path.chmod(0o1777)
     foreign_directory, planted, victim = (
-        tmp_path / f"{node.PREFIX}theirs",
-        tmp_path / f"{node.PREFIX}planted",
+        tmp_path / f"{escrow_node.PREFIX}theirs",
+        tmp_path / f"{escrow_node.PREFIX}planted",
         tmp_path / "victim",
     )
     victim.write_text("of root")
@@ -133,7 +133,7 @@ def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytes
     os.chown(foreign_directory, 65534, 65534)
     opened: list[Any] = []
     monkeypatch.setattr(fcntl, "flock", lambda file, _flags: opened.append(file))
-    with node.temporary_directory(tmp_path) as directory:
+    with escrow_node.temporary_directory(tmp_path) as directory:
         assert sorted(tmp_path.iterdir()) == sorted([foreign_directory, planted, victim, directory])
     assert len(opened) == 1, "the run's own lock"
 
@@ -141,7 +141,7 @@ def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytes
 def test_a_work_directory_that_cannot_be_created(tmp_path: Path) -> None:
     with (
         pytest.raises(FileError, match="Cannot create a work directory in"),
-        node.temporary_directory(tmp_path / "nowhere"),
+        escrow_node.temporary_directory(tmp_path / "nowhere"),
     ):
         pass
 
@@ -149,11 +149,11 @@ def test_a_work_directory_that_cannot_be_created(tmp_path: Path) -> None:
 # ---- an ephemeral node
 
 
-def make_ephemeral_node(tmp_path: Path, script: str, timeout: float = 30.0, **kwargs: Any) -> node.EphemeralNode:
+def make_ephemeral_node(tmp_path: Path, script: str, timeout: float = 30.0, **kwargs: Any) -> escrow_node.EphemeralNode:
     program = tmp_path / "vault"
     program.write_text(f"#!/bin/sh\n{script}\n")
     program.chmod(0o700)
-    return node.EphemeralNode(tmp_path / "node", str(program), {"PATH": os.environ["PATH"]}, timeout, **kwargs)
+    return escrow_node.EphemeralNode(tmp_path / "node", str(program), {"PATH": os.environ["PATH"]}, timeout, **kwargs)
 
 
 def test_the_error_includes_the_log_if_vault_exits(tmp_path: Path) -> None:
@@ -176,7 +176,7 @@ def test_a_vault_that_hangs_is_killed(tmp_path: Path) -> None:
 
 
 def test_reports_a_missing_vault_binary(tmp_path: Path) -> None:
-    ephemeral_node = node.EphemeralNode(tmp_path / "node", "no-such-vault", {}, 1.0)
+    ephemeral_node = escrow_node.EphemeralNode(tmp_path / "node", "no-such-vault", {}, 1.0)
     with ephemeral_node, pytest.raises(EscrowError, match=r"Cannot run no-such-vault: .*vault_binary"):
         ephemeral_node.start({})
 
@@ -191,7 +191,7 @@ def source(tmp_path: Path) -> Path:
     return file
 
 
-def make_request(source: Path, **overrides: Any) -> job.Request:
+def make_request(source: Path, **overrides: Any) -> escrow.Request:
     defaults: dict[str, Any] = {
         "source": source,
         "shares": ["share"],
@@ -203,14 +203,14 @@ def make_request(source: Path, **overrides: Any) -> job.Request:
         "work_directory": source.parent,
         "timeout": 1.0,
     }
-    return job.Request(**{**defaults, **overrides})
+    return escrow.Request(**{**defaults, **overrides})
 
 
 def test_check_mode_does_not_start_vault(source: Path) -> None:
-    result = job.run(make_request(source), {}, check_mode=True)
+    result = escrow.run(make_request(source), {}, check_mode=True)
     assert result["changed"] is True
     with pytest.raises(EscrowError, match="Restore the snapshot on an ephemeral node: Cannot run no-such-vault"):
-        job.run(make_request(source), {})
+        escrow.run(make_request(source), {})
     assert [file.name for file in source.parent.iterdir()] == [source.name]
 
 
@@ -218,28 +218,28 @@ def test_check_mode_does_not_start_vault(source: Path) -> None:
     ("seal_type", "reason"), [("shamir", "unseal keys work without a KMS"), ("gcpckms", "was sealed with 'gcpckms'")]
 )
 def test_refuses_a_snapshot_with_a_different_seal(source: Path, seal_type: str, reason: str) -> None:
-    sha256 = job.describe(source)["sha256"]
+    sha256 = escrow.describe(source)["sha256"]
     write_json(manifest_path(source), {"sha256": sha256, "seal_type": seal_type})
     with pytest.raises(EscrowError, match=reason):
-        job.run(make_request(source), {})
+        escrow.run(make_request(source), {})
 
 
 def test_the_seal_type_in_the_manifest_of_an_old_vault_is_ignored(source: Path) -> None:
-    manifest = {"sha256": job.describe(source)["sha256"], "seal_type": "shamir", "vault_version": "1.14.10"}
+    manifest = {"sha256": escrow.describe(source)["sha256"], "seal_type": "shamir", "vault_version": "1.14.10"}
     write_json(manifest_path(source), manifest)
-    assert job.run(make_request(source), {}, check_mode=True)["changed"] is True
+    assert escrow.run(make_request(source), {}, check_mode=True)["changed"] is True
 
 
 def test_refuses_a_damaged_snapshot(source: Path) -> None:
     source.write_bytes(source.read_bytes()[:-20])
     with pytest.raises(SnapshotError):
-        job.run(make_request(source), {})
+        escrow.run(make_request(source), {})
 
 
 def test_an_escrow_snapshot_needs_a_store(source: Path) -> None:
     for check_mode in (True, False):
         with pytest.raises(EscrowError, match="Cannot store the escrow snapshot: the stores option is empty"):
-            job.run(make_request(source, stores=[]), {}, check_mode=check_mode)
+            escrow.run(make_request(source, stores=[]), {}, check_mode=check_mode)
 
 
 def test_an_existing_escrow_snapshot_is_kept_if_it_can_be_verified(
@@ -247,21 +247,21 @@ def test_an_existing_escrow_snapshot_is_kept_if_it_can_be_verified(
 ) -> None:
     escrow_request, escrow_snapshot = make_request(source), source.parent / "made"
     write_archive(escrow_snapshot, level=1)
-    metadata = {"name": source.name, "escrow_of": {"sha256": job.describe(source)["sha256"]}}
-    manifest = {**metadata, "sha256": job.describe(escrow_snapshot)["sha256"]}
-    job._store(escrow_snapshot, escrow_request.stores[0], manifest)
+    metadata = {"name": source.name, "escrow_of": {"sha256": escrow.describe(source)["sha256"]}}
+    manifest = {**metadata, "sha256": escrow.describe(escrow_snapshot)["sha256"]}
+    escrow._store(escrow_snapshot, escrow_request.stores[0], manifest)
     with pytest.raises(
         EscrowError, match=r"Cannot verify the existing .*Cannot run no-such-vault.*Check that the key shares"
     ):
-        job.run(escrow_request, {})
+        escrow.run(escrow_request, {})
     verified_contents: list[bytes] = []
 
     def verify(_node: Any, snapshot: Path, *_unused: Any) -> list[dict[str, Any]]:
         verified_contents.append(snapshot.read_bytes())
         return [{"path": "secret/canary"}]
 
-    monkeypatch.setattr(job, "verify_escrow", verify)
-    result = job.run(escrow_request, {})
+    monkeypatch.setattr(escrow, "verify_escrow", verify)
+    result = escrow.run(escrow_request, {})
     assert (result["changed"], result["name"], result["stores"]) == (
         False,
         source.name,
@@ -271,71 +271,71 @@ def test_an_existing_escrow_snapshot_is_kept_if_it_can_be_verified(
     file = source.parent / "escrow" / source.name
     # A file without a manifest was never verified, and is replaced. A damaged snapshot must be moved by the operator.
     manifest_path(file).unlink()
-    job._store(escrow_snapshot, escrow_request.stores[0], manifest)
+    escrow._store(escrow_snapshot, escrow_request.stores[0], manifest)
     file.write_bytes(file.read_bytes()[:-20])
     with pytest.raises(FileError, match=r"is damaged\. In that case, move the snapshot and its manifest aside"):
-        job.run(escrow_request, {})
+        escrow.run(escrow_request, {})
 
 
 def test_a_copy_of_the_source_with_a_forged_manifest_is_refused(source: Path) -> None:
-    escrow_request, sha256 = make_request(source), job.describe(source)["sha256"]
+    escrow_request, sha256 = make_request(source), escrow.describe(source)["sha256"]
     forged = {"name": source.name, "sha256": sha256, "seal_type": "shamir", "escrow_of": {"sha256": sha256}}
-    job._store(source, escrow_request.stores[0], forged)
+    escrow._store(source, escrow_request.stores[0], forged)
     with pytest.raises(FileError, match=r"is not an escrow snapshot.*It is a copy of the source snapshot"):
-        job.run(escrow_request, {}, check_mode=True)
+        escrow.run(escrow_request, {}, check_mode=True)
 
 
 @pytest.mark.parametrize(("forged", "message"), [({"flagged": "x"}, "It is flagged"), ({"index": 1}, "manifest has 1")])
 def test_an_escrow_snapshot_that_a_recovery_rejects_is_refused(source: Path, forged: Any, message: str) -> None:
     escrow_request, escrow_snapshot = make_request(source), source.parent / "made"
     write_archive(escrow_snapshot, level=1)
-    manifest = {"name": source.name, "escrow_of": {"sha256": job.describe(source)["sha256"]}, **forged}
-    job._store(
-        escrow_snapshot, escrow_request.stores[0], {**manifest, "sha256": job.describe(escrow_snapshot)["sha256"]}
+    manifest = {"name": source.name, "escrow_of": {"sha256": escrow.describe(source)["sha256"]}, **forged}
+    escrow._store(
+        escrow_snapshot, escrow_request.stores[0], {**manifest, "sha256": escrow.describe(escrow_snapshot)["sha256"]}
     )
     with pytest.raises((FileError, EscrowError), match=message):
-        job.run(escrow_request, {})
+        escrow.run(escrow_request, {})
 
 
 def test_a_failed_store_does_not_prevent_the_other_copies(source: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def migrate(*arguments: Any) -> Any:
         write_archive(arguments[4], level=1)
-        return None, {"cluster_name": "prod", "sha256": job.describe(arguments[4])["sha256"]}
+        return None, {"cluster_name": "prod", "sha256": escrow.describe(arguments[4])["sha256"]}
 
-    monkeypatch.setattr(job, "migrate", migrate)
-    monkeypatch.setattr(job, "verify_escrow", lambda *_arguments: [])
+    monkeypatch.setattr(escrow, "migrate", migrate)
+    monkeypatch.setattr(escrow, "verify_escrow", lambda *_arguments: [])
     # The manifest has a time zone, and is dated after the name of the snapshot.
     source = source.rename(source.with_name("prod-20261124T020000Z.snap"))
-    manifest = {"taken_at": "2027-01-01T09:00:00+09:00", "sha256": job.describe(source)["sha256"]}
+    manifest = {"taken_at": "2027-01-01T09:00:00+09:00", "sha256": escrow.describe(source)["sha256"]}
     Path(f"{source}.json").write_text(json.dumps(manifest))
     broken, first, second = stores = [MemoryStore("same label") for _number in range(3)]
     broken.errors["list_snapshots"] = KeyError("LastModified")
     with pytest.raises(FileError, match=r"Cannot process a response.*The other stores have a verified copy"):
-        job.run(make_request(source, stores=stores), {})
+        escrow.run(make_request(source, stores=stores), {})
     assert list(first.manifests) == list(second.manifests) == ["prod-escrow-20261124T020000Z.snap"]
 
 
 def test_a_replaced_source_is_refused(source: Path) -> None:
     with pytest.raises(SnapshotError, match="Find out who replaced the file"):
-        job.run(make_request(source, sha256="0" * 64), {})
+        escrow.run(make_request(source, sha256="0" * 64), {})
 
 
 def test_a_failed_creation_also_reports_the_other_stores(source: Path) -> None:
     broken, empty = MemoryStore("broken"), MemoryStore("empty")
     broken.errors["list_snapshots"] = FileError("The manifest was modified.")
     with pytest.raises(EscrowError, match=r"no-such-vault.*The manifest was modified"):
-        job.run(make_request(source, stores=[broken, empty]), {})
+        escrow.run(make_request(source, stores=[broken, empty]), {})
 
 
 def test_an_escrow_snapshot_that_looks_like_an_outdated_copy_is_refused(source: Path) -> None:
     request, made = make_request(source), source.parent / "made"
     write_archive(made, level=1)
-    escrow_of = {"sha256": job.describe(source)["sha256"]}
+    escrow_of = {"sha256": escrow.describe(source)["sha256"]}
     for day, fields in ((1, {"index": 1}), (2, {"index": 9}), (3, {"index": 1, "escrow_of": escrow_of})):
-        manifest = {"name": f"prod-2026110{day}T020000Z.snap", "sha256": job.describe(made)["sha256"], **fields}
-        job._store(made, request.stores[0], manifest)
+        manifest = {"name": f"prod-2026110{day}T020000Z.snap", "sha256": escrow.describe(made)["sha256"], **fields}
+        escrow._store(made, request.stores[0], manifest)
     with pytest.raises(FileError, match=r"A recovery would skip.*a copy of the older snapshot"):
-        job.run(request, {}, check_mode=True)
+        escrow.run(request, {}, check_mode=True)
 
 
 @pytest.mark.parametrize("is_in_manifest", [True, False])
@@ -344,7 +344,7 @@ def test_an_audit_log_that_another_user_can_redirect_is_refused(tmp_path: Path, 
     manifest = {"dependencies": {"audit_devices": [{"file_path": "stdout"}, {"file_path": None}, {"file_path": path}]}}
     stanza = f'audit "file" "main" {{ options {{ file_path = "{path}" }} }}'
     arguments = ({"manifest": manifest}, "") if is_in_manifest else ({"manifest": None}, stanza)
-    job._check_audit_paths(*arguments)
+    escrow._check_audit_paths(*arguments)
     tmp_path.chmod(0o777)
     with pytest.raises(EscrowError, match=f"audit log to {path}, and another user"):
-        job._check_audit_paths(*arguments)
+        escrow._check_audit_paths(*arguments)

@@ -17,9 +17,9 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.audit import job as lost_window
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, NewerFormatError
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job as lost_window
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import marker, node_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.planner import plan_recovery

@@ -17,10 +17,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RestoredNodeError,
     VaultPermissionError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.restored import sandbox, workspace
-from ansible_collections.custodes.security_dr.plugins.module_utils.restored.options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.secrets import compare, objects
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline import (
+    restore_test,
+    sandbox,
+    secrets_compare,
+    secrets_objects,
+    workspace,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 
 
@@ -35,19 +39,19 @@ class Side:
             f"sys/mounts/{path}": {"uuid": uuid, "type": "kv", "options": None} for path, uuid in self._mounts.items()
         }
 
-    def list_names(self, collection: objects.Collection, directory: str) -> list[str]:
+    def list_names(self, collection: secrets_objects.Collection, directory: str) -> list[str]:
         self.listed.append(directory)
         if directory == "denied/":
             raise VaultPermissionError("permission denied")
         rests = (name.removeprefix(directory) for name in self._secrets if name.startswith(directory))
-        return ["".join(rest.partition("/")[:2]) for rest in rests if collection.kind == objects.KV1]
+        return ["".join(rest.partition("/")[:2]) for rest in rests if collection.kind == secrets_objects.KV1]
 
-    def describe(self, _collection: objects.Collection, name: str) -> Optional[dict[str, Any]]:
+    def describe(self, _collection: secrets_objects.Collection, name: str) -> Optional[dict[str, Any]]:
         return {"value": self._secrets[name]} if name in self._secrets else None
 
 
 def run(old: Side, new: Side, *patterns: str) -> list[tuple[str, str]]:
-    return [(one.path, one.status) for one in compare.compare(old, new, compare.Selection(patterns))]
+    return [(one.path, one.status) for one in secrets_compare.compare(old, new, secrets_compare.Selection(patterns))]
 
 
 @pytest.mark.parametrize(
@@ -80,13 +84,22 @@ def test_a_moved_mount_is_found_by_its_uuid_unless_its_path_is_in_use() -> None:
 
 def test_a_version_that_expired_after_the_snapshot_was_live_in_it() -> None:
     metadata = {"current_version": 1, "versions": {"1": {"deletion_time": "2020-01-01T00:00:00Z"}}}
-    assert [objects.describe(objects.KV2, metadata, now)["state"] for now in (1, 0)] == ["live", "deleted"]
+    assert [secrets_objects.describe(secrets_objects.KV2, metadata, now)["state"] for now in (1, 0)] == [
+        "live",
+        "deleted",
+    ]
 
 
 def test_the_filters_keep_changes_of_unknown_time() -> None:
-    since = compare.Selection(["*"], "1970-01-01T00:01:00Z", only_missing=True)
+    since = secrets_compare.Selection(["*"], "1970-01-01T00:01:00Z", only_missing=True)
     rows = [("missing", 0), ("missing", 59), ("missing", 60), ("newer", 60), ("unreadable", 0)]
-    assert [since.keeps(compare.Difference("a", "kv2", one, changed=time)) for one, time in rows] == [1, 0, 1, 0, 1]
+    assert [since.keeps(secrets_compare.Difference("a", "kv2", one, changed=time)) for one, time in rows] == [
+        1,
+        0,
+        1,
+        0,
+        1,
+    ]
 
 
 def test_a_path_from_the_manifest_is_no_argument_of_bwrap(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -112,13 +125,13 @@ def test_a_snapshot_that_does_not_fit_is_refused(tmp_path: Path) -> None:
 
 def test_an_unattended_test_refuses_key_shares() -> None:
     with pytest.raises(ConfigError, match="accepts no key shares"):
-        job.Settings.from_config({"node": {"key_shares": ["a"]}})
+        restore_test.Settings.from_config({"node": {"key_shares": ["a"]}})
 
 
 def test_only_a_large_loss_of_secrets_fails_the_test() -> None:
-    job._check_losses({"a/": 100, "small/": 9}, {"a/": 50}, 50)
+    restore_test._check_losses({"a/": 100, "small/": 9}, {"a/": 50}, 50)
     with pytest.raises(RestoredNodeError, match="a/ has 49 instead of 100"):
-        job._check_losses({"a/": 100}, {"a/": 49}, 50)
+        restore_test._check_losses({"a/": 100}, {"a/": 49}, 50)
 
 
 def test_retention_deletes_the_result_with_its_snapshot(tmp_path: Path) -> None:

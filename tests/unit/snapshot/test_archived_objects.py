@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
-from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.job import _find_existing
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import _find_existing
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from botocore.exceptions import ClientError
 from botocore.response import StreamingBody

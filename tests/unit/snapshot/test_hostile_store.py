@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retent
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.take import Upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.job import _find_existing
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import _find_existing
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import S3Error

@@ -28,8 +28,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     NewerFormatError,
     RecoveryError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.restore_test import read_last_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.restore_test.job import read_last_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from unit.modules.runner import Runner
 from unit.snapshot.test_job import world  # noqa: F401

@@ -16,9 +16,9 @@ from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import SecretsError, VaultApiError
-from . import objects
-from .compare import UNDELETE, Difference
-from .objects import KV1, KV2, PKI_ROLE, POLICY, Cluster, Collection
+from . import secrets_objects
+from .secrets_compare import UNDELETE, Difference
+from .secrets_objects import KV1, KV2, PKI_ROLE, POLICY, Cluster, Collection
 
 RESTORED, UNCHANGED, FAILED = "restored", "already restored", "failed"
 DEFAULT_MAX_VERSIONS = 10
@@ -69,11 +69,11 @@ def _undelete(live: Cluster, target: Collection, name: str, difference: Differen
     state, version = live.describe(target, name), difference.live_version
     if state and (state["version"], state["state"]) == (version, "live"):
         return Outcome(UNCHANGED, version)
-    if objects.fingerprint(KV2, state) != difference.seen:
+    if secrets_objects.fingerprint(KV2, state) != difference.seen:
         raise SecretsError(_CHANGED)
     live.write(f"{target.path}undelete/{name}", {"versions": [version]})
     metadata = live.read(target.get_api_path(name)) or {}
-    if not objects.is_live((metadata.get("versions") or {}).get(str(version)) or {}):
+    if not secrets_objects.is_live((metadata.get("versions") or {}).get(str(version)) or {}):
         raise SecretsError(f"Vault accepted the request to undelete version {version}, but it is still deleted.")
     return Outcome(RESTORED, version)
 
@@ -82,11 +82,11 @@ def _write_version(
     live: Cluster, target: Collection, name: str, difference: Difference, value: Any, settings: Mapping[str, Any]
 ) -> Outcome:
     metadata = live.read(target.get_api_path(name))
-    state = metadata and objects.describe(KV2, metadata)
+    state = metadata and secrets_objects.describe(KV2, metadata)
     current = state["version"] if state else 0
     is_done = bool(state and state["state"] == "live" and _is_equal(_read_version(live, target, name, current), value))
     if not is_done:
-        if objects.fingerprint(KV2, state) != difference.seen:
+        if secrets_objects.fingerprint(KV2, state) != difference.seen:
             raise SecretsError(_CHANGED)
         _check_history(live, target, difference.path, metadata or {}, current)
         try:
@@ -133,7 +133,7 @@ def _replace(
     data = snapshot.read(source_path)
     if data is None:
         raise SecretsError("The snapshot has no readable value for it.")
-    wanted = objects.describe(kind, data)
+    wanted = secrets_objects.describe(kind, data)
     body, todo = dict(data if kind == KV1 else wanted), ""
     if difference.seen == "absent" and target.type == "approle":
         body["role_id"] = (snapshot.read(f"{source_path}/role-id") or {}).get("role_id")
@@ -143,10 +143,10 @@ def _replace(
         body["password"] = base64.b64encode(os.urandom(33)).decode()
         todo = f"The user has a random password. Set a new one: vault write {shlex.quote(path)}/password password=-"
     before = live.read(path)
-    state = None if before is None else objects.describe(kind, before)
+    state = None if before is None else secrets_objects.describe(kind, before)
     if state == wanted:
         return Outcome(UNCHANGED, todo=todo)
-    if objects.fingerprint(kind, state) != difference.seen:
+    if secrets_objects.fingerprint(kind, state) != difference.seen:
         raise SecretsError(_CHANGED)
     if kind == POLICY and "version" in data:
         body["cas"] = before["version"] if before else -1  # Only OpenBao has versions of policies.
@@ -158,7 +158,7 @@ def _replace(
         body.pop("local_secret_ids", None)
     copy = "" if before is None else keep_copy(path, before)
     live.write(path, body)
-    after = objects.describe(kind, live.read(path) or {})
+    after = secrets_objects.describe(kind, live.read(path) or {})
     if after != wanted:
         fields = ", ".join(sorted(name for name in {*after, *wanted} if after.get(name) != wanted.get(name)))
         previous = f" The previous content is in {copy}." if copy else ""

@@ -25,9 +25,9 @@ from ..snapshot.names import time_in_name
 from ..stores.base import Store
 from ..vault.config_changes import read_stanzas
 from ..vault.products import OPENBAO
-from . import isolation
-from .node import EphemeralNode, temporary_directory
-from .snapshot import Seal, Steps, migrate, verify_escrow
+from . import escrow_isolation
+from .escrow_migration import Seal, Steps, migrate, verify_escrow
+from .escrow_node import EphemeralNode, temporary_directory
 
 CHUNK = 1024 * 1024
 """Size of the chunks that are written to the store, in bytes."""
@@ -125,9 +125,9 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
         )
     _check_audit_stanzas(source, request.extra_config)
     _check_audit_paths(source, request.extra_config)
-    isolation.check_isolation(request.must_not_reach, 3.0)
+    escrow_isolation.check_isolation(request.must_not_reach, 3.0)
     result: dict[str, Any] = {
-        "isolation_warning": isolation.format_isolation_warning(request.must_not_reach, source["key_counts"])
+        "isolation_warning": escrow_isolation.format_isolation_warning(request.must_not_reach, source["key_counts"])
     }
     result["stores"] = [store.label for store in request.stores]
     missing: list[Store] = []

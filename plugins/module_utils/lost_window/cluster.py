@@ -12,7 +12,7 @@ from itertools import islice
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import VaultApiError, VaultConfigError, VaultPermissionError
-from ..secrets.objects import Cluster
+from ..offline.secrets_objects import Cluster
 from ..vault.audit import MARKER
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name

@@ -25,7 +25,7 @@ from ..vault.client import VaultClient
 from ..vault.generate_root import generate_root
 from ..vault.products import seal_type
 from ..vault.secrets import check_secret
-from .node import EphemeralNode
+from .escrow_node import EphemeralNode
 
 TOKEN_TTL = "1h"  # noqa: S105
 """Lifetime of the token that takes the snapshot. The snapshot inevitably contains this token."""

@@ -4,10 +4,15 @@
 """Compare a snapshot with the live cluster, and restore the objects that the operator has confirmed.
 
 The comparison is a file, because Ansible would mask and escape parts of the paths in a module's result.
+
+Source of the format: Ansible's documentation, "Ansible Vault payload format 1.1 - 1.2". A module cannot import
+Ansible's own implementation.
 """
 
 from __future__ import annotations
 
+import hashlib
+import hmac
 import json
 import os
 import time
@@ -24,9 +29,6 @@ from ..base.errors import CustodesError, SecretsError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.text import escape_line
 from ..base.times import parse_time
-from ..restored.node import download, restored_node
-from ..restored.options import NODE_SPEC, NodeOptions
-from ..restored.workspace import workspace
 from ..snapshot.manifest import taken_by
 from ..stores import open_store
 from ..stores.base import Store
@@ -34,10 +36,13 @@ from ..stores.options import STORES_SPEC
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name
 from ..vault.health import read_health
-from . import compare, replaced
-from .compare import ITEM_ERRORS, Difference, Selection
-from .objects import KV2, Cluster, Collection
-from .write_back import FAILED, RESTORED, Outcome, write_back
+from . import secrets_compare
+from .node import download, restored_node
+from .node_options import NODE_SPEC, NodeOptions
+from .secrets_compare import ITEM_ERRORS, Difference, Selection
+from .secrets_objects import KV2, Cluster, Collection
+from .secrets_write_back import FAILED, RESTORED, Outcome, write_back
+from .workspace import workspace
 
 COMPARISON, PROGRESS, RECORD = "comparison.json", "progress.txt", "record.jsonl"
 JOB_SPEC: dict[str, dict[str, Any]] = {
@@ -47,6 +52,25 @@ JOB_SPEC: dict[str, dict[str, Any]] = {
     "max_requests_per_second": {"type": "float", "default": 500.0},
 }
 PUBLIC_FIELDS = ("path", "kind", "status", "detail", "action", "grants_access", "snapshot_version", "live_version")
+
+
+def encrypt(plaintext: bytes, password: str) -> bytes:
+    """Return the content of an Ansible Vault file. Raises SecretsError if the package cryptography is missing."""
+    try:
+        from cryptography.hazmat.primitives import ciphers, padding  # noqa: PLC0415 - most restores replace nothing
+    except ImportError as error:
+        raise SecretsError(
+            "Cannot encrypt a copy of the live value. Install the Python package cryptography."
+        ) from error
+    salt = os.urandom(32)
+    keys = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, 10_000, 80)
+    padder = padding.PKCS7(128).padder()
+    encryptor = ciphers.Cipher(ciphers.algorithms.AES(keys[:32]), ciphers.modes.CTR(keys[64:])).encryptor()
+    ciphertext = encryptor.update(padder.update(plaintext) + padder.finalize()) + encryptor.finalize()
+    parts = (salt, hmac.digest(keys[32:64], ciphertext, "sha256"), ciphertext)
+    payload = "\n".join(part.hex() for part in parts).encode().hex()
+    lines = (payload[start : start + 80] for start in range(0, len(payload), 80))
+    return "".join(f"{line}\n" for line in ("$ANSIBLE_VAULT;1.1;AES256", *lines)).encode()
 
 
 @dataclass(frozen=True)
@@ -123,8 +147,10 @@ def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_clu
         facts["warnings"] = snapshot.warnings
 
     with job.open_sides(name, check) as (old, new):
-        results = compare.compare(old, new, selection)
-        counts, differences = compare.summarize(results, selection, lambda count: job.report(f"Compared {count}."))
+        results = secrets_compare.compare(old, new, selection)
+        counts, differences = secrets_compare.summarize(
+            results, selection, lambda count: job.report(f"Compared {count}.")
+        )
     if not any(counts.values()):
         raise SecretsError(
             f"No object in {facts['name']} or in the live cluster matches the paths. Nothing was changed. Write a path "
@@ -144,7 +170,7 @@ def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_clu
         **header,
         "changed": False,
         "differences": describe_differences(differences),
-        "table": compare.format_table(differences, counts),
+        "table": secrets_compare.format_table(differences, counts),
         "restorable": len(restorable),
         "grants": [one.path for one in restorable if one.grants_access],
         "replaces": [one.path for one in restorable if _replaces(one)],
@@ -222,7 +248,7 @@ def run_restore(
     def keep_copy(path: str, content: Mapping[str, Any]) -> str:
         file = job.directory / f"replaced-{time.time_ns()}.vault"
         with new_file(file) as output:
-            output.write(replaced.encrypt(json.dumps({"path": path, "data": content}).encode(), password))
+            output.write(encrypt(json.dumps({"path": path, "data": content}).encode(), password))
         return str(file)
 
     rows = []
@@ -268,13 +294,15 @@ def compare_snapshots(
 ) -> dict[str, Any]:
     """Restore two snapshots one after the other, and compare their objects. Raises CustodesError."""
     with workspace(node.directory) as work, restored_node(node, download(stores, names[0], work), environ) as first:
-        old = compare.Recording(Cluster(first.client), selection)
+        old = secrets_compare.Recording(Cluster(first.client), selection)
     with workspace(node.directory) as work, restored_node(node, download(stores, names[1], work), environ) as second:
-        results = compare.compare(old, Cluster(second.client), selection)
-        counts, differences = compare.summarize((one._replace(grants_access=False) for one in results), selection)
+        results = secrets_compare.compare(old, Cluster(second.client), selection)
+        counts, differences = secrets_compare.summarize(
+            (one._replace(grants_access=False) for one in results), selection
+        )
     return {
         "snapshots": [one.snapshot.copy.entry.name for one in (first, second)],
         "counts": counts,
         "differences": [{name: getattr(one, name) for name in PUBLIC_FIELDS[:4]} for one in differences],
-        "table": compare.format_table(differences, counts),
+        "table": secrets_compare.format_table(differences, counts),
     }

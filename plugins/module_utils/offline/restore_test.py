@@ -23,15 +23,15 @@ from ..base.formats import check_format
 from ..base.run_lock import BusyError
 from ..base.schema import sanitize
 from ..base.settings import Kind, read
-from ..restored.node import Restored, download, restored_node
-from ..restored.options import NODE_SPEC, NodeOptions
-from ..restored.workspace import workspace
-from ..secrets import compare, objects
 from ..snapshot import manifest as manifests
 from ..snapshot.manifest import known_dependencies
 from ..stores import open_store
 from ..stores.base import Store, get_restore_test_name
 from ..vault.secrets import check_secret
+from . import secrets_compare, secrets_objects
+from .node import Restored, download, restored_node
+from .node_options import NODE_SPEC, NodeOptions
+from .workspace import workspace
 
 STATE_FORMAT = 1
 MIN_COMPARED_SECRETS = 10
@@ -120,7 +120,7 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
             snapshot = download(settings.stores, report["snapshot"], directory)
             with restored_node(settings.node, snapshot, environ) as node:
                 _check_content(node, settings.canaries, report["warnings"])
-                counts = _count_secrets(objects.Cluster(node.client), report["warnings"])
+                counts = _count_secrets(secrets_objects.Cluster(node.client), report["warnings"])
         _check_losses({} if accept_loss else previous["secrets"], counts, settings.max_key_loss_percent)
         report.update(last_passed=int(time.time()), secrets=counts)
     except BusyError:
@@ -154,7 +154,8 @@ def _check_content(node: Restored, canaries: Sequence[str], warnings: list[str])
     if expected and not node.client.connection.namespace:
         with suppress(VaultPermissionError):
             found = (
-                key.removeprefix("sys/").removeprefix("mounts/") for key in objects.Cluster(node.client).read_mounts()
+                key.removeprefix("sys/").removeprefix("mounts/")
+                for key in secrets_objects.Cluster(node.client).read_mounts()
             )
             if missing := expected - {f"{path}/" for path in found}:
                 problems.append(f"The manifest lists mounts that the snapshot lacks: {', '.join(sorted(missing))}.")
@@ -164,17 +165,17 @@ def _check_content(node: Restored, canaries: Sequence[str], warnings: list[str])
         raise RestoredNodeError(f"The snapshot was restored, but it failed a check. {' '.join(problems)}")
 
 
-def _count_secrets(cluster: objects.Cluster, warnings: list[str]) -> dict[str, int]:
+def _count_secrets(cluster: secrets_objects.Cluster, warnings: list[str]) -> dict[str, int]:
     """Return the number of secrets in each KV mount that the login can list."""
     try:
-        collections = objects.list_collections(cluster.read_mounts())
+        collections = secrets_objects.list_collections(cluster.read_mounts())
     except VaultPermissionError:
         warnings.append("Mounts and secrets were not compared, because the login cannot read sys/mounts and sys/auth.")
         return {}
     counts = {}
-    for collection in (one for one in collections if one.kind in (objects.KV1, objects.KV2)):
+    for collection in (one for one in collections if one.kind in (secrets_objects.KV1, secrets_objects.KV2)):
         count = hidden = 0
-        for name in compare.walk([(cluster, collection)], compare.Selection(["*"]), collection.path):
+        for name in secrets_compare.walk([(cluster, collection)], secrets_compare.Selection(["*"]), collection.path):
             count, hidden = count + isinstance(name, str), hidden + (not isinstance(name, str))
         counts[collection.path] = count
         if hidden:

@@ -16,8 +16,8 @@ from typing import Any, NamedTuple, Optional, Protocol
 from ..base.errors import SecretsError, VaultApiError, VaultConfigError, VaultPermissionError
 from ..base.text import escape_line
 from ..base.times import format_time, parse_time
-from . import objects
-from .objects import ISSUER, KV1, KV2, MOUNT, Collection, State
+from . import secrets_objects
+from .secrets_objects import ISSUER, KV1, KV2, MOUNT, Collection, State
 
 MISSING, CHANGED, OLDER, NEWER, SAME, UNREADABLE = "missing", "changed", "older", "newer", "same", "unreadable"
 STATUSES = (MISSING, CHANGED, OLDER, NEWER, SAME, UNREADABLE)
@@ -119,7 +119,7 @@ def compare(old: Side, new: Side, selection: Selection) -> Iterator[Difference]:
         yield _compare_plain(path, MOUNT, old_mounts.get(path), new_mounts.get(path))
     with ThreadPoolExecutor(THREADS) as pool:
         for source, target in _pair(
-            objects.list_collections(old_mounts), objects.list_collections(new_mounts), selection
+            secrets_objects.list_collections(old_mounts), secrets_objects.list_collections(new_mounts), selection
         ):
             sides = [(side, one) for side, one in ((old, source), (new, target)) if one]
             # A mount that was moved has two paths.
@@ -168,7 +168,7 @@ def _compare_object(
 ) -> Optional[Difference]:
     if isinstance(name, Difference):
         return name
-    kind, prefix = (target or source or objects.POLICIES)[:2]
+    kind, prefix = (target or source or secrets_objects.POLICIES)[:2]
     place = "in the snapshot, with the login of the restored node: "
     try:
         before, place = source and old.describe(source, name), ""
@@ -187,7 +187,7 @@ def _compare_object(
     if source and target and source.path != target.path and result.status != SAME:
         result = result._replace(detail=f"{result.detail}; its mount was moved from {source.path}")
     return (
-        result._replace(seen=objects.fingerprint(kind, after), source=source, target=target)
+        result._replace(seen=secrets_objects.fingerprint(kind, after), source=source, target=target)
         if result.action
         else result
     )

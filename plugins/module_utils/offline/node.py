@@ -37,7 +37,7 @@ from ..vault.generate_root import generate_root
 from ..vault.health import read_health
 from ..vault.products import OPENBAO
 from ..vault.server_log import hide_in_server_error
-from .options import SEAL_TYPES, NodeOptions
+from .node_options import SEAL_TYPES, NodeOptions
 from .sandbox import NoSandbox, Sandbox
 from .workspace import check_resources
 
