@@ -97,15 +97,15 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import targets
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.budget import describe_late_alerts
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.earlier_names import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import targets
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.budget import describe_late_alerts
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.earlier_names import (
     choose_names,
     rename_alerts,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import apply_overrides
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rules import select
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.overrides import apply_overrides
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rules import select
 
 
 def monitoring_rules(

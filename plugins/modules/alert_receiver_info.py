@@ -104,17 +104,17 @@ problem:
 import time
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import (
     API,
     PAGE_SIZE,
     Receiver,
     build_auth_headers,
     wait_for,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
 
 
 def main() -> None:

@@ -73,10 +73,10 @@ sent:
 import time
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
 
 
 def main() -> None:

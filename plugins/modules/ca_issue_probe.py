@@ -140,20 +140,20 @@ from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import (
-    CRYPTOGRAPHY_IMPORT_ERROR,
-    create_csr,
-    describe_certificate,
-    parse_certificate,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.providers import open_authority
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,
     CA_SPEC,
     CONNECTION_SPEC,
     SecurityDrModule,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import IMPORT_ERROR, Bundle, verify_chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.certificates import (
+    CRYPTOGRAPHY_IMPORT_ERROR,
+    create_csr,
+    describe_certificate,
+    parse_certificate,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import IMPORT_ERROR, Bundle, verify_chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.providers import open_authority
 
 
 def main() -> None:

@@ -142,17 +142,17 @@ from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority import NewRoot
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import CRYPTOGRAPHY_IMPORT_ERROR
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.providers import open_authority
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire import normalize_id
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire_clients import format_names
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,
     CA_SPEC,
     CONNECTION_SPEC,
     SecurityDrModule,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority import NewRoot
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.certificates import CRYPTOGRAPHY_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.providers import open_authority
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire import normalize_id
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire_clients import format_names
 
 
 def main() -> None:

@@ -82,14 +82,14 @@ issuers:
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import CRYPTOGRAPHY_IMPORT_ERROR
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.providers import open_authority
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,
     CA_SPEC,
     CONNECTION_SPEC,
     SecurityDrModule,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.certificates import CRYPTOGRAPHY_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.providers import open_authority
 
 
 def main() -> None:

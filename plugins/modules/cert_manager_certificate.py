@@ -132,10 +132,10 @@ from dataclasses import asdict
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.cert_manager import CertManager
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import KUBERNETES_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import kubernetes_api
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import IMPORT_ERROR, Bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.cert_manager import CertManager
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import IMPORT_ERROR, Bundle
 
 
 def main() -> None:

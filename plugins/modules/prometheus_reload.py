@@ -118,15 +118,15 @@ import os
 import time
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import (
     Http,
     Prometheus,
     format_lifecycle_error,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import Reload, get_latest_mtime
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rule_files import read_rules
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.reload import Reload, get_latest_mtime
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rule_files import read_rules
 
 SPEC = {
     "url": {"type": "str", "default": "http://127.0.0.1:9090"},

@@ -138,8 +138,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints as tls
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import IMPORT_ERROR, Bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki import endpoints as tls
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import IMPORT_ERROR, Bundle
 
 _ENDPOINT: dict[str, Any] = {
     "host": {"type": "str", "required": True},

@@ -147,17 +147,17 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.registries import find_registry_bundle
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.keystore import Keystore
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.registries import find_registry_bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import (
     check_endpoint_scan,
     check_signatures,
     parse_roots,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.service_environment import find_service
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.system_store import find_system_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import TrustStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.service_environment import find_service
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.store_files import BundleFile
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.system_store import find_system_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.trust_store import TrustStore
 
 # File system root. Tests override this value.
 ROOT = "/"

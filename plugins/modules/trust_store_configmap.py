@@ -129,14 +129,14 @@ from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.trust_bundle import Destination, TrustBundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import KUBERNETES_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import kubernetes_api
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import (
     check_endpoint_scan,
     check_signatures,
     parse_roots,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.trust_bundle import Destination, TrustBundle
 
 
 def main() -> None:

@@ -22,9 +22,9 @@ from unittest import mock
 import pytest
 import urllib3
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.cert_manager import CertManager, Outcome
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import kubernetes_api
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.cert_manager import CertManager, Outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle
 from cryptography.hazmat.primitives.serialization import Encoding
 from integration.run_ansible import Ansible, task
 from lab.playbook import ROOT

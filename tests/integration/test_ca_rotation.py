@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority import NewRoot
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.vault_pki import VaultPki
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority import NewRoot
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from cryptography import x509

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority import NewRoot
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.vault_pki import VaultPki
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority import NewRoot
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from integration.run_ansible import Ansible, check_and_apply_twice, task

@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle, fingerprint, verify_chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle, fingerprint, verify_chain
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa

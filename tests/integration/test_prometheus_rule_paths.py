@@ -18,7 +18,7 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import rule_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import rule_files
 from lab.debian import debian_program
 from lab.playbook import FORKED_MODULES, Playbook
 from lab.processes import wait_for

@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.certificates import (
     create_csr,
     describe_certificate,
     parse_certificate,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle, verify_chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle, verify_chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
 from integration.run_ansible import Ansible, task
 from lab.step_ca import PROVISIONER, StepCaServer
 

@@ -13,8 +13,8 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.endpoints import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import (
     Endpoint,
     EndpointResult,
     verify_endpoints,

@@ -15,10 +15,10 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import parse_roots, split_bundle
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.system_store import SystemStore
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import TrustStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.keystore import Keystore
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import parse_roots, split_bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.system_store import SystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.trust_store import TrustStore
 from lab.pki import Authority
 from lab.receiver import Receiver
 

@@ -16,8 +16,8 @@ from typing import Any
 import hvac
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.canary import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.canary.steps import Steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary_requests import Steps
 from lab import Lab
 from lab.canary import enable_audit, follow_guide, write_config
 from lab.vault import VaultCluster
@@ -160,8 +160,8 @@ def test_stopped_process_fails_the_login_and_the_heartbeat(
 ) -> None:
     heartbeat = {"url": f"{lab.receiver.http}/canary"}
     site.run(heartbeat=heartbeat)
-    monkeypatch.setattr(job, "STEP_SECONDS", 0.2)
-    monkeypatch.setattr(job, "LATE_SECONDS", 0)
+    monkeypatch.setattr(canary, "STEP_SECONDS", 0.2)
+    monkeypatch.setattr(canary, "LATE_SECONDS", 0)
     site.cluster.nodes[0].pause()
     try:
         assert site.run(heartbeat=heartbeat)["failed_step"] == "login"

@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import split_bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import split_bundle
 from integration.run_ansible import Ansible
 from lab.cert_manager import create_ca
 from lab.kubernetes import Kubernetes, client_directory

@@ -25,12 +25,12 @@ from typing import Any
 import requests
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit as fluent_bit_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
     Secrets,
     build_alertmanager_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rules import select
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit as fluent_bit_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rules import select
 
 from .alertmanager import Alertmanager
 from .endpoint import TlsServer

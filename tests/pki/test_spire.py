@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire_clients import fetch_svid
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire_clients import fetch_svid
 from lab.lab import Lab
 from lab.processes import wait_for
 from lab.spire import TIMEOUT, Domain, SpireServer, Traffic, trust_domain

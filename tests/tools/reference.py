@@ -17,7 +17,6 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.overrides import THRESHOLD
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import privileges
@@ -25,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
     TEMPORARY_DIRECTORIES,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.overrides import THRESHOLD
 from lab.attacks import ATTACKS
 from lab.situations import SITUATIONS, read_rules
 from tools.checkout import ROOT

@@ -18,8 +18,6 @@ import requests
 import urllib3
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     AlertingError,
     CaError,
@@ -27,6 +25,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import PRIMARY, SECONDARY, metrics_ready
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import alerts
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import PortForward
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_node

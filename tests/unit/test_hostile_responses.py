@@ -14,9 +14,6 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_delivery import DeliveryTest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http, Prometheus
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     AlertingError,
     CaError,
@@ -25,11 +22,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultApiError,
     VaultConfigError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_delivery import DeliveryTest
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http, Prometheus
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki import endpoints
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_listing import list_pages
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection

@@ -13,12 +13,12 @@ from contextlib import contextmanager, suppress
 
 import pytest
 import urllib3
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, install
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import origin
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient

@@ -16,14 +16,16 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import AlertmanagerServer
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_files import (
+    AlertmanagerServer,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import deadline, transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.spool import Spool
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.certificate import loopback_certificate
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import Endpoint, fetch_peer_chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import login
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.endpoints import Endpoint, fetch_peer_chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection

@@ -10,9 +10,9 @@ from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import metrics as snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import METRICS
-from ansible_collections.custodes.security_dr.plugins.module_utils.canary import job as canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import metrics as recovery
 from lab.situations import read_rules

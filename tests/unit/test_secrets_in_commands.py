@@ -13,13 +13,13 @@ import yaml
 from ansible.errors import AnsibleConnectionFailure
 from ansible_collections.custodes.security_dr.plugins.action import hidden_command
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import describe_exposed_urls
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import find_inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import format_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.excerpt import extract_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import mask_values
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import describe_exposed_urls
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_node import EphemeralNode
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import describe_proxy

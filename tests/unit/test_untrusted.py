@@ -17,7 +17,6 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts, prometheus
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
@@ -26,17 +25,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.untruste
     load_json,
     parse_timestamp,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca import certificates, spire, step_ca
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import alerts, prometheus, watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki import certificates, endpoints, spire, step_ca
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, response_limit
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as vault_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
-from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog import job as watchdog
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec

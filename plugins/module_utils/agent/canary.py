@@ -47,8 +47,8 @@ class Canary:
             import site  # noqa: PLC0415
 
             site.main()
-        from ..canary import job  # noqa: PLC0415
-        from ..canary.settings import Settings  # noqa: PLC0415
+        from ..monitoring import canary  # noqa: PLC0415
+        from ..monitoring.canary_settings import Settings  # noqa: PLC0415
         from ..vault.client import HVAC_IMPORT_ERROR, VaultClient  # noqa: PLC0415
 
         if options.run and HVAC_IMPORT_ERROR is not None:
@@ -59,15 +59,15 @@ class Canary:
         config = read_config(options.config, environ)
         try:
             settings = Settings.from_config(config)
-            job.check_single_cluster(settings)
-            run = job.Run(settings, VaultClient(settings.connection)) if options.run else None
+            canary.check_single_cluster(settings)
+            run = canary.Run(settings, VaultClient(settings.connection)) if options.run else None
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}") from error
         if options.check_config:
             out.write(f"{options.config} is valid.\n")
             return OK
         if run is None:
-            report = job.read_last_report(settings)
+            report = canary.read_last_report(settings)
         else:
             for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
                 signal.signal(number, run.stop)

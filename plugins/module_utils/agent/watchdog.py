@@ -42,11 +42,11 @@ class Watchdog:
     def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
         from ..detection.scan_state import ScanState  # noqa: PLC0415
-        from ..watchdog import job  # noqa: PLC0415 - the other commands do not need it
+        from ..monitoring import watchdog  # noqa: PLC0415 - the other commands do not need it
 
         config = read_config(options.config, environ)
         try:
-            settings = job.Settings.from_config(config, VERSION)
+            settings = watchdog.Settings.from_config(config, VERSION)
             if options.check_config:
                 out.write(f"{options.config} is valid.\n")
                 return OK
@@ -54,7 +54,7 @@ class Watchdog:
                 memory = ScanState.load(settings.state_file)
                 report = {**memory.last_run, "findings": memory.list_open_findings()} if memory.last_run else {}
             else:
-                report = job.run(settings, VERSION)
+                report = watchdog.run(settings, VERSION)
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
         report = with_earlier_keys(report, REPORTS["watchdog"])

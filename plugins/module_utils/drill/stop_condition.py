@@ -14,11 +14,11 @@ from functools import partial
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ..alerting.alerts import MAX_ALERT_LIST_BYTES, Alertmanager, filter_by_labels
-from ..alerting.prometheus import Http
 from ..base.errors import AlertingError, DrillError, StoppedError
 from ..base.redaction import hide_url
 from ..base.text import escape_line
+from ..monitoring.alerts import MAX_ALERT_LIST_BYTES, Alertmanager, filter_by_labels
+from ..monitoring.prometheus import Http
 from ..net.deadline import start_in_thread
 
 SPEC: dict[str, dict[str, Any]] = {

@@ -9,13 +9,13 @@ import hashlib
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
     Secrets,
     build_alertmanager_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_delivery import Counts, judge
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_setup import _is_packaged
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_delivery import Counts, judge
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_setup import _is_packaged
 
 CASES = {
     "alone": ("webhook", (0, 0, 0), (1, 1, 0), "accepted", "accepted"),

@@ -13,15 +13,15 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Change, Content
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_files import (
     AlertmanagerServer,
     ConfigFiles,
     compute_config_hash,
     format_for_diff,
     serialize_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Change, Content
 
 GROUP = grp.getgrgid(os.getgid()).gr_name
 CONFIG = serialize_config({"receivers": [{"name": "first"}]})

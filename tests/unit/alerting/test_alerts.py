@@ -9,9 +9,9 @@ import json
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager, Receiver
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import alerts
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager, Receiver
 
 URL = "https://alertmanager.example.com:9093"
 MARKER = "drill-20261127T221500Z"

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import pytest
 from ansible.errors import AnsibleFilterError
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
 from tools.checkout import ROOT
 from unit.alerting.test_alertmanager_files import GROUP, Site
 from unit.alerting.test_overrides import customize, find

@@ -10,16 +10,16 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import (
     ConfigStatus,
     Http,
     Prometheus,
     Rule,
     parse_duration,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import Reload, get_latest_mtime
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rule_files import read_rules
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.reload import Reload, get_latest_mtime
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rule_files import read_rules
 from unit.notify.webserver import serving
 
 PATH = "/etc/prometheus/rules/x.yml"

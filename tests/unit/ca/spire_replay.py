@@ -15,8 +15,8 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire import Spire
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire_clients import Clients
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire import Spire
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire_clients import Clients
 
 RENEWAL_SECONDS = 1800
 

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError, VaultApiError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority import NewRoot
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.vault_pki import VaultPki, parse_duration
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority import NewRoot
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki, parse_duration
 from lab.pki import Authority
 
 

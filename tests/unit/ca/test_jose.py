@@ -10,7 +10,7 @@ import json
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.jose import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.jose import (
     base64url_decode,
     base64url_encode,
     decrypt_key,

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire import Spire
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire_clients import Clients
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire import Spire
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire_clients import Clients
 from cryptography.hazmat.primitives.serialization import Encoding
 from unit.ca.spire_replay import RENEWAL_SECONDS, Replay
 from unit.tls.test_endpoints import make_unreadable

@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import create_csr
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.jose import base64url_decode
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.certificates import create_csr
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.jose import base64url_decode
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
 from lab.pki import Authority
 from lab.step_ca import provisioner_key
 

@@ -11,12 +11,12 @@ from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.trust_bundle import Destination, TrustBundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import (
     InvalidResponseError,
     KubernetesApi,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import parse_roots
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import parse_roots
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.trust_bundle import Destination, TrustBundle
 from unit.tls.test_trust_store import EXPIRED, NEW, OLD
 
 PEMS = {"old": OLD.pem.decode(), "new": NEW.pem.decode(), "expired": EXPIRED.pem.decode()}

@@ -18,8 +18,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultPermissionError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.canary import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.canary.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary_settings import Settings
 
 READ, CREDENTIAL, REVOKE = "kv/custodes-canary", "db/creds/c", "sys/leases/revoke/db/creds/c/1"
 CONFIG = {
@@ -58,7 +58,7 @@ class Vault:
         self.faults[path] = fault
 
     def run(self) -> dict[str, Any]:
-        return job.Run(self.settings, cast("Any", self), self.sleep, lambda: self.now).execute()
+        return canary.Run(self.settings, cast("Any", self), self.sleep, lambda: self.now).execute()
 
 
 @pytest.fixture
@@ -114,10 +114,10 @@ def test_abandons_a_request_that_hangs_and_revokes_its_late_lease(
             awaited.set()
         return lock.acquire(blocking and timeout > 0)
 
-    run = job.Run(vault.settings, cast("Any", vault), vault.sleep, lambda: vault.now)
+    run = canary.Run(vault.settings, cast("Any", vault), vault.sleep, lambda: vault.now)
     monkeypatch.setattr(run, "_in_flight", SimpleNamespace(acquire=acquire, release=lock.release))
     # Only the step that hangs has a short limit.
-    vault.faults[READ] = lambda: vault.sleep(job.RUN_SECONDS - 0.05)
+    vault.faults[READ] = lambda: vault.sleep(canary.RUN_SECONDS - 0.05)
     vault.faults[CREDENTIAL] = lambda: (sent.set(), awaited.wait(60))
     assert run.execute()["failed_step"] == "credential"
     assert vault.paths[-1] == REVOKE
@@ -130,9 +130,9 @@ def test_reports_a_lease_that_remains(vault: Vault) -> None:
 
 def test_refuses_a_second_cluster_by_name(vault: Vault, tmp_path: Path) -> None:
     vault.run()
-    job.check_single_cluster(vault.settings)
+    canary.check_single_cluster(vault.settings)
     with pytest.raises(ConfigError, match="Cannot probe 'dr': this host already probes the Vault cluster 'vault:8200'"):
-        job.check_single_cluster(Settings.from_config({**CONFIG, "state_directory": str(tmp_path), "name": "dr"}))
+        canary.check_single_cluster(Settings.from_config({**CONFIG, "state_directory": str(tmp_path), "name": "dr"}))
 
 
 @pytest.mark.parametrize(

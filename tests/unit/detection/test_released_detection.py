@@ -35,9 +35,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection imp
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
-from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog import job as watchdog
 from unit.detection.test_detection_job import Host
 from unit.modules.runner import Runner
 

@@ -12,10 +12,10 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import Alertmanager
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.stop_condition import SPEC, StopCondition
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
 
 ROLES = Path(__file__).resolve().parents[3] / "roles"
 OPTIONS: dict[str, Any] = {

@@ -12,10 +12,6 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import (
-    ConfigFiles,
-    serialize_config,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import paths, service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.directories import (
     Directory,
@@ -25,6 +21,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.director
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_files import (
+    ConfigFiles,
+    serialize_config,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.directory import (
     back_up_data,
     delete,

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import (
     Bundle,
     parse_certificates,
     verify_chain,

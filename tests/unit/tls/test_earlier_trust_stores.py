@@ -16,8 +16,8 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import split_bundle
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import split_bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.store_files import BundleFile
 from tools.checkout import ROOT
 from unit.modules.runner import PACKAGE, Runner
 from unit.tls.test_chain import make_cert

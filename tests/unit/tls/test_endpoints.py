@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.endpoints import Endpoint, verify_endpoints
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import Endpoint, verify_endpoints
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from OpenSSL import SSL

@@ -13,18 +13,18 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls import keystore as java
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls import system_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle, verify_chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki import keystore as java
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki import system_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle, verify_chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.keystore import Keystore
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import (
     check_endpoint_scan,
     parse_roots,
     split_bundle,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.system_store import SystemStore
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import TrustStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.store_files import BundleFile
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.system_store import SystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.trust_store import TrustStore
 from cryptography.hazmat.primitives import hashes
 from hypothesis import given
 from hypothesis import strategies as st

@@ -14,7 +14,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import split_bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import split_bundle
 from cryptography.hazmat.primitives.serialization import Encoding
 from unit.modules.runner import Runner
 from unit.tls.test_trust_store import DISTRIBUTION, NEW, OLD, Host, fingerprint, make_root

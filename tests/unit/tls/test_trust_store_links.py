@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import parse_roots
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import TrustStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.keystore import Keystore
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import parse_roots
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.store_files import BundleFile
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.trust_store import TrustStore
 from unit.local_attacker import SECRET, UID, Attacker, start_attacker
 from unit.modules.runner import Runner
 from unit.tls.test_chain import NOW

@@ -15,9 +15,9 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.watchdog import Watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.watchdog import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import HttpError, Response
-from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog.job import Settings
 
 START = 1_800_000_000.0
 STEP = 30.0
@@ -73,7 +73,7 @@ class World:
 
     def run_watchdog(self, step: float = STEP) -> dict[str, Any]:
         self.now += step
-        return job.run(self.settings, "1", lambda: self.now, self.fetch, self.post)
+        return watchdog.run(self.settings, "1", lambda: self.now, self.fetch, self.post)
 
     def run_until_notified(self, max_runs: int = 20) -> float:
         """Return the seconds until the webhook gets an event."""

@@ -20,7 +20,7 @@ from typing import Any, Optional
 from ..base.errors import CaError, CustodesError
 from ..base.untrusted import parse_timestamp
 from ..net.kubernetes_api import KubernetesApi, KubernetesError, build_path, get_condition, get_field
-from ..tls.chain import Bundle, parse_certificates, verify_chain
+from .chain import Bundle, parse_certificates, verify_chain
 
 _GROUP = "cert-manager.io"
 _POLL_SECONDS = 1.0

@@ -48,7 +48,7 @@ def open_authority(module: Module) -> Iterator[Any]:
         clients = Clients(**{name: value for name, value in waits.items() if value is not None})
         yield Spire(partial(_run_spire_server, module), options["spire_server"], options["spire_socket"], clients)
     elif options["provider"] != "step_ca":
-        raise CaError(f"Cannot open the authority: ca/providers.py has no provider {options['provider']}.")
+        raise CaError(f"Cannot open the authority: pki/providers.py has no provider {options['provider']}.")
     elif not options["validate_certs"]:
         raise CaError(
             "Cannot use step-ca without verifying its certificate. Set the ca_cert option to the root certificate of "

@@ -15,7 +15,7 @@ from ..base.untrusted import check_types
 from ..vault import auth
 from ..vault.audit import CANARY, MARKER, MARKER_FIELD
 from ..vault.client import VaultClient
-from .settings import Settings
+from .canary_settings import Settings
 
 _BATCH_PREFIXES = ("hvb.", "b.")
 _OWNER = {"owner": CANARY}

@@ -25,12 +25,12 @@ from ..base.errors import (
 )
 from ..base.files import read_own_json, write_json
 from ..base.untrusted import DataError
-from ..monitoring.canary_audit import check_delivery
 from ..net.deadline import run_within
 from ..notify import heartbeat
 from ..vault.client import VaultClient
-from .settings import Settings
-from .steps import Steps
+from .canary_audit import check_delivery
+from .canary_requests import Steps
+from .canary_settings import Settings
 
 STEP_SECONDS = 10.0
 """Time limit of a step, including name resolution, all of its requests and their retries."""

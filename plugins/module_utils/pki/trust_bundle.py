@@ -24,8 +24,8 @@ from ..net.kubernetes_api import (
     get_condition,
     get_field,
 )
-from ..tls.roots import Root, reject_expired
-from ..tls.store_files import parse_replaceable, reject_unlisted
+from .roots import Root, reject_expired
+from .store_files import parse_replaceable, reject_unlisted
 
 _TRUST_MANAGER = "trust.cert-manager.io/v1alpha1"
 _BUNDLE_LABEL = "trust.cert-manager.io/bundle"
