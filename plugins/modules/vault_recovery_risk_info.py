@@ -81,7 +81,7 @@ import time
 from contextlib import suppress
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultUnreachableError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.schema import sanitize
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import sanitize
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import (
     STOPPING_RISKS,

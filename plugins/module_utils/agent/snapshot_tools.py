@@ -15,8 +15,7 @@ from typing import Any, Optional, TextIO
 
 from ..backup import diff
 from ..backup.catalog import summarize_stores
-from ..backup.fetch import fetch
-from ..backup.selection import LATEST, PREVIOUS
+from ..backup.fetch import LATEST, PREVIOUS, fetch
 from ..base.errors import ConfigError, CustodesError
 from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
@@ -17,9 +18,11 @@ from ..base.text import escape_line
 from ..base.untrusted import DataError, parse_timestamp
 from ..snapshot.archive import SnapshotReader
 from ..snapshot.names import UNKNOWN_TIME, format_taken_at, time_in_name
-from ..stores.base import Store, StoredSnapshot, check_name
-from .ignored import describe_ignored
+from ..stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, check_name
 from .restore_tests import read_restore_test
+
+_NO_TIME = datetime.min.replace(tzinfo=timezone.utc)
+
 
 MAX_CLOCK_SKEW = timedelta(days=1)
 """A snapshot dated further in the future than this indicates an incorrect clock."""
@@ -35,6 +38,33 @@ _MAX_COMPARED = 20
 
 _MAX_REASON_LENGTH = 1000
 """Maximum number of characters to keep from the ``flagged`` field of a manifest."""
+
+
+def list_ignored(stores: Iterable[Store], after: datetime = _NO_TIME) -> list[dict[str, str]]:
+    """Return one rejection (``name``, ``store``, ``problem``) for each store whose last listing ignored a snapshot.
+
+    Args:
+        after: leave out the names that contain this time or an earlier one.
+    """
+    rejected = []
+    for store in stores:
+        times = {name: time_in_name(name) for name in getattr(store, "ignored_names", ())}
+        names = [name for name, time in times.items() if time is None or time > after]
+        if names:
+            newest = max(names, key=lambda name: (times[name] or _NO_TIME, name))
+            # The name is invalid because it is not safe in a shell or in a variable, so do not show it unchanged.
+            shown = re.sub(r"[^A-Za-z0-9._:+-]", "?", newest)[:MAX_NAME_BYTES]
+            problem = (
+                f"it is ignored because its name is not valid (such files: {len(names)}; ? replaces special "
+                "characters). To use it, rename it and its manifest as described in docs/guides/snapshot-stores.md"
+            )
+            rejected.append({"name": shown, "store": store.label, "problem": problem})
+    return rejected
+
+
+def describe_ignored(stores: Iterable[Store]) -> list[str]:
+    """Return one warning for each store whose last listing ignored a snapshot."""
+    return [f"{entry['name']} in {entry['store']}: {entry['problem']}." for entry in list_ignored(stores)]
 
 
 @dataclass(frozen=True)

@@ -31,7 +31,7 @@ from ..stores import open_store
 from ..stores.base import Store, limit_size
 from .catalog import list_copies, sort_newest_first
 from .configuration_files import INDEX, VARIABLES
-from .verification import verify_new_copy
+from .take import verify_new_copy
 
 DIRECTORY = "configuration"
 MAX_AGE = timedelta(days=7)

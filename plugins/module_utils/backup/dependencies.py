@@ -15,8 +15,8 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ..base.errors import VaultError
-from ..base.schema import MAX_ITEMS, sanitize
 from ..base.times import parse_time
+from ..base.untrusted import MAX_ITEMS, sanitize
 from ..snapshot.manifest import DEPENDENCIES
 from ..snapshot.passport import is_root_lease_path, secret_leases
 from ..vault.audit import MARKER

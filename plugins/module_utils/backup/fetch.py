@@ -24,22 +24,67 @@ from .catalog import (
     Copy,
     affects_one_item,
     date_unverified,
+    describe_ignored,
     flag_if_misdated,
     get_time,
     isolate_store,
     list_copies,
+    list_ignored,
     list_store,
     list_unverified,
     sort_newest_first,
 )
 from .generations import describe_later_rekey
-from .ignored import describe_ignored, list_ignored
-from .not_found import describe_not_found
 from .restore_tests import describe_damage, read_restore_test
-from .selection import LATEST, PREVIOUS, select_candidates
+
+LATEST, PREVIOUS = "latest", "previous"
+
 
 _MAX_REJECTED = 100
 _MAX_UNDATED = 10
+
+
+def select_candidates(copies: list[Copy], name: str, now: datetime) -> list[Copy]:
+    """Return the copies to try, in that order. For `name` see `fetch.fetch`. Raises SnapshotError."""
+    if name in (LATEST, PREVIOUS):
+        return sort_newest_first(copies, now)
+    if name.endswith(SUFFIX):
+        return sorted(
+            (copy for copy in copies if copy.entry.name == name), key=lambda copy: not copy.entry.has_manifest
+        )
+    try:
+        # Python 3.9 does not support the suffix Z.
+        cutoff = datetime.fromisoformat(name[:-1] + "+00:00" if name.endswith("Z") else name)
+    except ValueError:
+        raise SnapshotError(
+            f"'{name}' is not a valid snapshot. Use '{LATEST}', '{PREVIOUS}', a snapshot name ending in {SUFFIX}, or a "
+            "time such as 2026-11-24T05:30:00Z."
+        ) from None
+    if cutoff.tzinfo is None:
+        raise SnapshotError(f"The time '{name}' has no time zone. Add Z for UTC, or an offset such as +01:00.")
+    return sort_newest_first((copy for copy in copies if UNKNOWN_TIME < copy.entry.taken_at <= cutoff), now)
+
+
+def describe_not_found(
+    name: str, copies: list[Copy], rejected: list[dict[str, str]], unreachable: list[dict[str, str]]
+) -> str:
+    """Return a message with the rejected copies, the unreachable stores, and the snapshots that were not tried."""
+    reasons = [f"{entry['name']} in {entry['store']}: {entry['problem']}" for entry in rejected]
+    if len(omitted := reasons[5:-5]) > 1:
+        reasons[5:-5] = [f"{len(omitted)} more copies were rejected"]
+    if not name.endswith(SUFFIX) and any("403 InvalidObjectState: " in entry["problem"] for entry in rejected):
+        reasons.append("if only a manifest is archived, request the snapshot by name")
+    reasons += [f"{entry['store']} could not be read: {entry['problem']}" for entry in unreachable]
+    if not reasons:
+        reasons.append("there is no snapshot that matches" if copies else "there is no snapshot")
+        if not all(copy.entry.has_manifest for copy in copies):
+            reasons.append("a snapshot without a manifest is used only if you request it by name")
+    untried = sorted({copy.entry.name for copy in copies} - {entry["name"] for entry in rejected}, reverse=True)
+    advice = (
+        f" Not tried: {', '.join(untried[:5])}{' and more' if untried[5:] else ''}; you can request any of them by "
+        "name."
+    )
+    return f"Cannot find a valid snapshot for '{name}': {'; '.join(reasons)}.{advice if untried else ''}"
 
 
 class _RejectedError(Exception):

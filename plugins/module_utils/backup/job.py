@@ -27,13 +27,41 @@ from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.products import replication_problem
 from ..vault.survey import Survey
-from . import flagging, metrics, take
+from . import metrics, take
 from .catalog import MAX_CLOCK_SKEW
 from .dependencies import read_dependencies
 from .download import read_origin
 from .settings import Settings
 from .state import State, load, save
 from .take import Upload
+
+
+def get_flag_reason(
+    info: SnapshotInfo, origin: Origin, last_manifest: Mapping[str, Any] | None, max_key_loss_percent: float
+) -> str | None:
+    """Compare a snapshot with the last valid one. Return the reason to flag the new snapshot, or None.
+
+    Args:
+        last_manifest: manifest of the last valid snapshot.
+        max_key_loss_percent: maximum percentage of keys that may be lost between two snapshots.
+    """
+    if last_manifest is None:
+        return None
+    reasons = []
+    index, keys = last_manifest.get("index"), sum((last_manifest.get("key_counts") or {}).values())
+    current_keys = sum(info.key_counts.values())
+    if isinstance(index, int) and info.index < index:
+        reasons.append(f"its Raft index is lower than before ({info.index}, was {index})")
+    if current_keys < keys * (1 - max_key_loss_percent / 100):
+        reasons.append(f"it has {current_keys} keys, down from {keys} (a loss of more than {max_key_loss_percent:g}%)")
+    if not reasons:
+        return None
+    if last_manifest.get("cluster_id") != origin.cluster_id:
+        reasons.append(
+            f"it is from another cluster ({origin.cluster_id}, was {last_manifest.get('cluster_id')}), so "
+            "either Vault was initialized again, or two clusters share this destination and each needs its own prefix"
+        )
+    return f"compared with {last_manifest.get('name')}, {', and '.join(reasons)}"
 
 
 @dataclass
@@ -277,12 +305,12 @@ class _Run:
 
     def _get_flag_reason(self, info: SnapshotInfo, origin: Origin) -> str | None:
         last_manifest = self._find_last_valid_manifest()
-        reason = flagging.get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
+        reason = get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
         # The newest manifest may be forged to hide a loss of data. Also compare with the other reliable sources.
         required = [upload for upload in self.uploads if upload.destination.required]
         past = [one.last_good for one in required if _parse_taken_at(one.last_good) <= self.started + MAX_CLOCK_SKEW]
         for other in (self.state.last_good, *past):
-            reason = reason or flagging.get_flag_reason(info, origin, other, self.settings.max_key_loss_percent)
+            reason = reason or get_flag_reason(info, origin, other, self.settings.max_key_loss_percent)
         if self._is_uncompared():
             reason = reason or "it cannot be compared with the previous snapshots, whose manifests are unreadable"
         if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
@@ -302,7 +330,7 @@ class _Run:
 
     def _compare_with_own(self, info: SnapshotInfo, origin: Origin) -> str | None:
         """Return the reason to flag a snapshot, compared with the last healthy snapshot that this host took."""
-        return flagging.get_flag_reason(info, origin, self.state.last_good, self.settings.max_key_loss_percent)
+        return get_flag_reason(info, origin, self.state.last_good, self.settings.max_key_loss_percent)
 
     def _find_last_valid_manifest(self) -> dict[str, Any] | None:
         """Return the newest valid manifest found in any destination or in the local state file."""

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any, Optional
 
 from ..base.errors import CustodesError, NewerFormatError
-from ..base.schema import sanitize
+from ..base.untrusted import sanitize
 from ..stores.base import Store, StoredSnapshot, get_restore_test_name
 
 PASSED, FAILED, DAMAGED = "passed", "failed", "damaged"

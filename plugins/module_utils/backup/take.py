@@ -20,19 +20,19 @@ from datetime import datetime, timedelta, timezone
 from functools import partial
 from typing import Any
 
-from ..base.errors import FileError, ManifestError, RefusedError, SnapshotCorruptError, StoreError
+from ..base.errors import FileError, ManifestError, RefusedError, SnapshotCorruptError, SnapshotError, StoreError
 from ..net.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
 from ..snapshot.manifest import Origin
 from ..snapshot.names import cluster_in_name
-from ..stores.base import StoredSnapshot
+from ..stores.base import Store, StoredSnapshot
+from ..stores.encrypted import EncryptedStore
 from ..vault.client import VaultClient
 from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
 from .download import SNAPSHOT_API, file_name
 from .generations import MAX_REPORTED, describe_previous, read_generations
 from .pruning import delete_snapshots, select_expired
 from .settings import Destination
-from .verification import verify_new_copy
 
 MAX_QUEUED_CHUNKS = 8
 """Queue length per destination, in chunks (CHUNK in vault/client.py). A full queue (2 MiB) keeps a destination busy."""
@@ -57,6 +57,61 @@ MAX_SKIP_WARNINGS = 10
 
 ABANDONED_AGE = timedelta(days=1)
 """Incomplete files older than this were left by a killed run."""
+
+
+def verify_copy(store: Store, name: str, sha256: str, read_back: bool) -> str:
+    """Verify the stored copy. Return the method: ``checksum`` or ``read back``.
+
+    Args:
+        read_back: download the complete copy, even if the store reports its checksum.
+
+    Raises:
+        FileError: the copy is different, or the store cannot be read.
+    """
+    if isinstance(store, EncryptedStore) and store.has_written(name):
+        if method := store.verify_ciphertext(name, read_back=read_back):
+            return method
+        matches: bool | None = False
+    else:
+        matches = None if read_back else store.checksum_matches(name, sha256)
+    if matches:
+        return "checksum"
+    problem = "its checksum is different"
+    if matches is None:
+        reader = SnapshotReader()
+        try:
+            with store.reader(name) as chunks:
+                for chunk in chunks:
+                    reader.feed(chunk)
+            if reader.finish().sha256 == sha256:
+                return "read back"
+        except SnapshotError as error:
+            problem = str(error)
+    raise StoreError(
+        f"The copy {name} in {store.label} is different from the data that was sent: {problem}. Without a "
+        "manifest, this copy is used for a recovery only if you request it by name. Check the disk and the network, "
+        "then run this again."
+    )
+
+
+def verify_new_copy(store: Store, name: str, sha256: str, read_back: bool, warn: Callable[[str], None]) -> str:
+    """Verify the content and the protection of a copy that was just written. See `verify_copy`.
+
+    Args:
+        warn: function that receives each warning.
+    """
+    try:
+        method = verify_copy(store, name, sha256, read_back)
+    except RefusedError as error:
+        # If the store refuses the download, use the checksum instead of failing. After a failed run, the next run tries
+        # the download again, so every later run would fail in the same way.
+        if not read_back or not store.checksum_matches(name, sha256):
+            raise
+        warn(f"The copy in {store.label} was verified only by its checksum. {error}")
+        method = "checksum"
+    for warning in store.check_protection(name):
+        warn(warning)
+    return method
 
 
 class _DiscardedError(Exception):

@@ -19,8 +19,15 @@ from itertools import islice
 from typing import Any
 
 from . import commands
-from .containers import parse_container
 from .network import Network, read_chunks
+
+_ID = r"[0-9a-f]{64}|[0-9a-f]{32}-[0-9]+"
+_CONTAINER = (
+    rf"/(?!\w*-?conmon-)(?:(?P<prefix>[\w.-]*?)-)?(?P<id>{_ID})(?:\.scope)?(?:/|$)"
+    r"|/lxc(?:\.payload)?[./](?P<lxc>[^/]+)"
+    r"|/machine\.slice/(?:systemd-nspawn@(?P<nspawn>[^/]+)\.service|machine-(?!qemu)(?P<machine>[^/]+)\.scope)(?:/|$)"
+)
+
 
 _FIRST_READ_BYTES = 64 * 1024
 MAX_BLOCKED = 5
@@ -30,6 +37,36 @@ _KERNEL_THREAD = 0x00200000
 """PF_KTHREAD of include/linux/sched.h."""
 _NS_GET_OWNER_UID = 0xB704
 """See ioctl_nsfs(2)."""
+
+
+def parse_container(cgroup: str, hierarchy: str = "/sys/fs/cgroup") -> str:
+    """Return the container in the text of /proc/PID/cgroup, as runtime and short ID or name, or "".
+
+    It recognizes Docker, Podman, containerd and CRI-O (with and without Kubernetes), LXC, systemd-nspawn, and other
+    runtimes whose paths contain an ID of 64 hexadecimal digits. Container monitors and virtual machines count as
+    host processes. So do control groups that a user other than root can have named.
+    """
+    for line in cgroup.splitlines():
+        path = line.split(":", 2)[-1]
+        match = re.search(_CONTAINER, path)
+        if not match or _is_delegated(hierarchy, path[: match.start()]):
+            continue
+        if match.group("id"):
+            runtime = match.group("prefix") or next(
+                (word for word in ("docker", "kubepods") if word in line), "container"
+            )
+            return f"{runtime} {match.group('id')[:12]}"
+        name = match.group("lxc") or match.group("nspawn") or match.group("machine")
+        return f"{'lxc' if match.group('lxc') else 'machine'} {name}"
+    return ""
+
+
+def _is_delegated(hierarchy: str, parent: str) -> bool:
+    for mount in ("", "/unified", "/systemd"):
+        with suppress(OSError):
+            if os.stat(f"{hierarchy}{mount}{parent}").st_uid:
+                return True
+    return "/user@" in parent
 
 
 class Proc:

@@ -9,7 +9,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ..base.errors import LogsError
-from . import dead_letters, formats, heartbeat, inputs, listeners, long_lines, outputs, queues, redact, snippet
+from . import dead_letters, formats, inputs, listeners, long_lines, outputs, queues, redact, snippet
+from . import inputs as heartbeat
 
 METRICS_PORT = 2020
 

@@ -14,9 +14,8 @@ from typing import Any
 from ..base.errors import AlertingError
 from ..base.owned_files import Change
 from .alertmanager import Secrets, build_alertmanager_config, describe_exposed_urls, read_minor_version
-from .alertmanager_checks import check_own_values, describe_exposed_secrets
 from .alertmanager_files import AlertmanagerServer, ConfigFiles, format_for_diff, serialize_config
-from .alertmanager_own import check_receiver_types, describe_narrowed_rules
+from .alertmanager_own import check_own_values, check_receiver_types, describe_exposed_secrets, describe_narrowed_rules
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
 """Runs a command, and returns its exit code and output. Raises AlertingError if the program does not exist."""

@@ -17,8 +17,7 @@ from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
 from ..base.errors import AlertingError
-from ..base.schema import sanitize
-from ..base.untrusted import DataError, check_types, check_value_count, load_json
+from ..base.untrusted import DataError, check_types, check_value_count, load_json, sanitize
 from .prometheus import Response
 
 Send = Callable[..., Response]

@@ -15,7 +15,7 @@ from typing import Any, Optional
 from ..backup.catalog import Copy, isolate_store, list_store, may_affect_one_item
 from ..backup.description import describe
 from ..backup.download import file_name
-from ..backup.verification import verify_copy
+from ..backup.take import verify_copy
 from ..base.errors import CustodesError, EscrowError, FileError, SnapshotError
 from ..base.files import new_file
 from ..base.service_paths import is_exposed

@@ -21,8 +21,8 @@ from ..base.errors import ConfigError, ContentError, CustodesError, FileError, R
 from ..base.files import read_own_json, write_json
 from ..base.formats import check_format
 from ..base.run_lock import BusyError
-from ..base.schema import sanitize
 from ..base.settings import Kind, read
+from ..base.untrusted import sanitize
 from ..snapshot import manifest as manifests
 from ..snapshot.manifest import known_dependencies
 from ..stores import open_store

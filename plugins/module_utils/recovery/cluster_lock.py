@@ -20,8 +20,8 @@ from typing import Any
 
 from ..backup.catalog import isolate_store
 from ..base.errors import FileError, RecoveryError
-from ..base.schema import sanitize
 from ..base.text import escape_line
+from ..base.untrusted import sanitize
 from ..snapshot.manifest import FORMAT
 from ..stores import open_store
 from ..stores.base import LOCK, MANIFEST_SUFFIX, Store

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ..base.schema import sanitize
 from ..base.text import escape_line, shorten_output
 from ..base.times import format_time, parse_time
+from ..base.untrusted import sanitize
 from ..snapshot.key_check import shares_match
 from ..snapshot.manifest import known_dependencies
 from ..snapshot.passport import get_passport, secret_leases

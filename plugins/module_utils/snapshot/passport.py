@@ -16,8 +16,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import IO, Any
 
-from ..base.schema import MAX_ITEMS, sanitize
-from ..base.untrusted import load_json
+from ..base.untrusted import MAX_ITEMS, load_json, sanitize
 from .key_check import key_check_value
 
 SCHEMA = {

@@ -16,7 +16,8 @@ hvac provides Vault's API. This transport adds safeguards for use during an inci
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Sequence
+import zlib
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -34,12 +35,15 @@ from ..base.errors import (
 from ..base.untrusted import DataError, limit_response, restrict_session
 from ..net.deadline import convert_parser_errors, finish_in_time, require_progress
 from .connection import Connection
-from .encoding import CHUNK, decode_chunks
 from .failures import describe_proxy, from_exception, from_response, is_transient
 from .products import ROOT_NAMESPACE_PATH
 from .rate_limit import send_with_backoff
 from .responses import check_leader_address, get_size_limit, invalid_response_error, parse_body
 from .route import Route
+
+CHUNK = 256 * 1024
+"""Maximum number of bytes to read from the socket at a time."""
+
 
 try:
     import requests
@@ -54,6 +58,41 @@ else:
 SAFE_METHODS = frozenset({"GET", "HEAD", "LIST"})
 UPLOAD_STALL_TIMEOUT = 60.0
 """Timeout in seconds for a stalled upload. urllib3 applies the connection timeout while it sends a body."""
+
+
+def decode_chunks(chunks: Iterable[bytes], encoding: str, context: str) -> Iterator[bytes]:
+    """Yield the decoded body, in chunks of at most CHUNK bytes.
+
+    Args:
+        chunks: the body as it arrives.
+        encoding: Content-Encoding of the response. Vault itself sends none (tested with 1.21.0 and OpenBao 2.6.2).
+        context: request and address, for messages.
+
+    Raises:
+        VaultConfigError: the encoding is unknown.
+        VaultUnreachableError: the body is damaged or ends early.
+    """
+    encoding = encoding.strip().lower()
+    if encoding == "identity":
+        yield from chunks
+        return
+    prefix = f"{context}: the response has the Content-Encoding {encoding}"
+    advice = "Vault does not encode responses. Configure the proxy or load balancer to leave them unchanged."
+    if encoding not in ("gzip", "x-gzip", "deflate"):
+        raise VaultConfigError(f"{prefix}, which cannot be decoded here. {advice}")
+    # Adding 32 makes zlib detect the format from the header: gzip, or zlib (which HTTP calls deflate).
+    decoder = zlib.decompressobj(zlib.MAX_WBITS | 32)
+    try:
+        for chunk in chunks:
+            data = chunk
+            while data and not decoder.eof:
+                yield decoder.decompress(data, CHUNK)
+                data = decoder.unconsumed_tail
+        yield decoder.flush()
+    except zlib.error as error:
+        raise VaultUnreachableError(f"{prefix} and is damaged ({error}). {advice}") from error
+    if not decoder.eof:
+        raise VaultUnreachableError(f"{prefix} and ended early. Run this again. {advice}")
 
 
 def encode_path(path: str) -> str:

@@ -10,8 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, Optional
 
 from ..base.errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
-from ..base.schema import sanitize
-from ..base.untrusted import DataError, check_types
+from ..base.untrusted import DataError, check_types, sanitize
 from .client import VaultClient
 from .failures import NO_BACKEND
 

@@ -14,8 +14,7 @@ from contextlib import suppress
 
 from ..base.command_output import hide_arguments
 from ..base.redaction import HIDDEN, Redactor, hide_in_file
-from ..base.schema import sanitize
-from ..base.untrusted import load_json
+from ..base.untrusted import load_json, sanitize
 
 _CAUSES = (
     (

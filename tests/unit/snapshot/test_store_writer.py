@@ -24,9 +24,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalo
     list_store,
     summarize_stores,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import describe_not_found, fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.generations import read_generations
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.not_found import describe_not_found
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     FileError,

@@ -20,16 +20,24 @@ from typing import Any, NamedTuple, Optional
 from ...base.errors import ConfigError
 from ...base.settings import Kind, read
 from .. import commands
-from ..findings import Finding, Scan, one_line
+from ..budgets import UNKNOWN_UID
+from ..findings import Finding, Scan, create_finding, one_line
 from ..network import Owners
 from ..procfs import Proc
+from ..rules import RULES, SEVERITIES
 from ..slots import Quota
 from ..sockets import Socket, format_endpoint, is_loopback, is_private
 from . import hiding, miners, shells
 from .idle import IdleProcesses, read_cpu_time
 from .locations import TEMPORARY_DIRECTORIES, LocationChecker
-from .process_groups import Group, adjust_severity, make_finding, parse_user
 from .signs import Process, Sign, get_kind, is_loader
+
+_SEVERITIES_IN_CONTAINERS = {
+    "process.deleted_executable": "low",
+    "process.temporary_executable": "medium",
+    "process.unusual_executable": "low",
+}
+
 
 MAX_NAMESPACES = 128
 """Maximum number of other network namespaces, such as those of containers, to scan; each takes up to 10 ms of CPU."""
@@ -45,6 +53,45 @@ _TEXT_TOOLS = frozenset(f"/usr/bin/{name}" for name in (
 ))
 """Programs whose arguments may be search terms, not mining options. Only root can replace the files at these paths."""
 # fmt: on
+
+
+class Group:
+    """Processes with the same rule, location, program, user and match."""
+
+    def __init__(self, severity: Optional[str], summary: str, subject: str, evidence: dict[str, Any]) -> None:
+        self.severity = severity
+        self.summary = summary
+        self.subject = subject
+        self.evidence = evidence
+        self.pids: dict[int, None] = {}
+        self.containers: dict[str, None] = {}
+        self.unless_packaged: tuple[str, ...] = ()
+
+    def raise_severity(self, rule: str, severity: Optional[str]) -> None:
+        """Use the severity of the worst process, so that a harmless process cannot hide another one."""
+        default = RULES[rule].severity
+        self.severity = max(self.severity or default, severity or default, key=SEVERITIES.index)
+
+
+def make_finding(key: tuple[str, ...], group: Group) -> Finding:
+    """Return the finding of a group. The key consists of rule, location, program, user ID and any further parts."""
+    evidence = {"pids": list(group.pids), **group.evidence}
+    if len(group.containers) > 1:
+        evidence["containers"] = list(group.containers)
+    finding = create_finding(key[0], group.subject, group.summary, evidence, key[1:], group.severity)
+    return finding._replace(user=parse_user(key[3]), unless_packaged=group.unless_packaged)
+
+
+def parse_user(uid: str) -> int:
+    """Return the user who pays for a group."""
+    return int(uid) if uid.isdigit() else UNKNOWN_UID
+
+
+def adjust_severity(rule: str, location: str, matched: str) -> Optional[str]:
+    """Return a lower severity in containers, whose images have their own paths and libraries, and get replaced."""
+    if location == "container" and rule == "process.library_hijack" and matched.startswith(("/usr/", "/lib", "lib")):
+        return "low"
+    return _SEVERITIES_IN_CONTAINERS.get(rule) if location == "container" else None
 
 
 class Options(NamedTuple):
