@@ -28,7 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain imp
 from cryptography.hazmat.primitives.serialization import Encoding
 from integration.run_ansible import Ansible, task
 from lab.playbook import ROOT
-from unit.tls.test_endpoints import ALT_NAMES, make_unreadable
+from unit.pki.test_endpoints import ALT_NAMES, make_unreadable
 
 RECORDED = json.loads((Path(__file__).with_name("ca") / "cert_manager.json").read_text())
 API = "/apis/cert-manager.io/v1/namespaces/app"

@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints
 from lab.pki import Authority
 from lab.processes import wait_for
 from lab.receiver import Receiver
-from unit.tls.test_chain import ROOT, RSA_ROOT, make_cert
+from unit.pki.test_chain import ROOT, RSA_ROOT, make_cert
 
 
 @pytest.fixture(scope="module")

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Rotate and rebuild real SPIRE servers while workloads on two agents use mutual TLS ten times a second.
 
-To record the answers for tests/unit/ca/test_spire.py again, set SPIRE_RECORD=1.
+To record the answers for tests/unit/pki/test_spire.py again, set SPIRE_RECORD=1.
 """
 
 from __future__ import annotations

@@ -31,8 +31,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from OpenSSL import SSL
-from unit.quorum import test_preflight as quorum
 from unit.recovery import test_preflight as recovery
+from unit.recovery import test_quorum_preflight as quorum
 from unit.test_hostile_responses import answer
 from unit.test_hostile_servers import CLIENTS, MIB, serve
 

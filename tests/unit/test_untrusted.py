@@ -38,9 +38,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from unit.snapshot.world import NOW, MemoryStore
+from unit.backup.world import NOW, MemoryStore
+from unit.monitoring.test_watchdog_job import make_config
 from unit.vault.fake import HEALTH, OTHER, SEAL, URL, FakeVault, node
-from unit.watchdog.test_watchdog_job import make_config
 
 PLUGINS = Path(__file__).parents[2] / "plugins"
 INVALID = [

@@ -8,8 +8,8 @@ from __future__ import annotations
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import spire_clients
-from unit.ca.spire_replay import Replay
 from unit.modules.runner import Runner
+from unit.pki.spire_replay import Replay
 
 Capture = pytest.CaptureFixture[str]
 

@@ -27,7 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.proc
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import preflight as quorum
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import RECOVERED, RunResult
 from unit.modules.runner import Runner
-from unit.quorum import test_preflight as quorum_nodes
+from unit.recovery import test_quorum_preflight as quorum_nodes
 from unit.vault import fake
 
 RELEASED = Path(__file__).parents[2] / "released"

@@ -19,9 +19,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escro
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from botocore.exceptions import ClientError
 from botocore.response import StreamingBody
-from unit.snapshot.test_fetch import add, make_snapshot
-from unit.snapshot.test_s3_store import NOW, client, make_store
-from unit.snapshot.world import MemoryStore
+from unit.backup.test_fetch import add, make_snapshot
+from unit.backup.world import MemoryStore
+from unit.stores.test_s3_store import NOW, client, make_store
 
 __all__ = ["client"]
 

@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     build_record,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import taken_by
-from unit.snapshot.world import NOW
+from unit.backup.world import NOW
 
 
 def test_user_with_a_name() -> None:

@@ -41,8 +41,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base i
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 from botocore.exceptions import ClientError, HTTPClientError
-from unit.snapshot.test_fetch import DAY, add
-from unit.snapshot.world import CLUSTER_ID, NOW, MemoryStore
+from unit.backup.test_fetch import DAY, add
+from unit.backup.world import CLUSTER_ID, NOW, MemoryStore
 
 INFO = Mock(index=1, term=1, size=1, sha256="0", key_counts={}, passport={})
 

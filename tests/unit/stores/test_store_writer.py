@@ -42,9 +42,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_upl
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from botocore.response import StreamingBody
 from lab import archives
-from unit.snapshot.test_fetch import DAY, add
-from unit.snapshot.test_job import serve, world  # noqa: F401 - world is a fixture
-from unit.snapshot.world import NOW, MemoryStore, World
+from unit.backup.test_fetch import DAY, add
+from unit.backup.test_job import serve, world  # noqa: F401 - world is a fixture
+from unit.backup.world import NOW, MemoryStore, World
 from unit.vault.fake import URL, FakeVault, errors, node
 
 

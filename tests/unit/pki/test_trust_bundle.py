@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernete
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import parse_roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.trust_bundle import Destination, TrustBundle
-from unit.tls.test_trust_store import EXPIRED, NEW, OLD
+from unit.pki.test_trust_store import EXPIRED, NEW, OLD
 
 PEMS = {"old": OLD.pem.decode(), "new": NEW.pem.decode(), "expired": EXPIRED.pem.decode()}
 LABELS = {"trust": "yes"}

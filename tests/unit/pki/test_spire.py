@@ -13,8 +13,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire import Spire
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire_clients import Clients
 from cryptography.hazmat.primitives.serialization import Encoding
-from unit.ca.spire_replay import RENEWAL_SECONDS, Replay
-from unit.tls.test_endpoints import make_unreadable
+from unit.pki.spire_replay import RENEWAL_SECONDS, Replay
+from unit.pki.test_endpoints import make_unreadable
 
 SHOW = "localauthority x509 show"
 LONGEST_TTL = 5400

@@ -17,8 +17,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risk
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.encrypted import EncryptedStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from lab import archives
-from unit.snapshot.test_fetch import DAY, add
-from unit.snapshot.world import NOW, MemoryStore
+from unit.backup.test_fetch import DAY, add
+from unit.backup.world import NOW, MemoryStore
 
 
 def days_ago(days, index=4711):

@@ -20,8 +20,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.store_files import BundleFile
 from tools.checkout import ROOT
 from unit.modules.runner import PACKAGE, Runner
-from unit.tls.test_chain import make_cert
-from unit.tls.test_trust_store import DISTRIBUTION, EXPIRED, NEW, Host, fingerprint, make_root
+from unit.pki.test_chain import make_cert
+from unit.pki.test_trust_store import DISTRIBUTION, EXPIRED, NEW, Host, fingerprint, make_root
 
 
 @pytest.fixture(params=["fec4a4d", "38bdca7f"])

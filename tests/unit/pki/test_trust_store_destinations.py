@@ -17,7 +17,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import split_bundle
 from cryptography.hazmat.primitives.serialization import Encoding
 from unit.modules.runner import Runner
-from unit.tls.test_trust_store import DISTRIBUTION, NEW, OLD, Host, fingerprint, make_root
+from unit.pki.test_trust_store import DISTRIBUTION, NEW, OLD, Host, fingerprint, make_root
 
 pytestmark = pytest.mark.slow
 

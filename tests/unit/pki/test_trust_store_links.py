@@ -17,8 +17,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.store_fil
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.trust_store import TrustStore
 from unit.local_attacker import SECRET, UID, Attacker, start_attacker
 from unit.modules.runner import Runner
-from unit.tls.test_chain import NOW
-from unit.tls.test_trust_store import NEW, OLD, Keytool, make_root
+from unit.pki.test_chain import NOW
+from unit.pki.test_trust_store import NEW, OLD, Keytool, make_root
 
 pytestmark = pytest.mark.slow
 

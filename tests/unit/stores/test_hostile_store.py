@@ -22,8 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escro
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import S3Error
-from unit.snapshot.test_fetch import DAY, add
-from unit.snapshot.world import CLUSTER_ID, NOW, MemoryStore
+from unit.backup.test_fetch import DAY, add
+from unit.backup.world import CLUSTER_ID, NOW, MemoryStore
 from unit.test_untrusted import hostile
 
 

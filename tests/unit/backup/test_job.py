@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job im
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader
 from lab import archives
-from unit.snapshot.world import NOW, World
+from unit.backup.world import NOW, World
 from unit.vault.fake import OTHER, URL, Answer, FakeVault, Stream, errors, node, reset
 
 API = "sys/storage/raft/snapshot"

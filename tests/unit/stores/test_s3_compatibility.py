@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores import
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from botocore.exceptions import SSLError
 from botocore.stub import Stubber
-from unit.snapshot.test_s3_store import NAME, NOW, OPTIONS, client, expect_no_object, make_entry, make_store, stub
+from unit.stores.test_s3_store import NAME, NOW, OPTIONS, client, expect_no_object, make_entry, make_store, stub
 
 __all__ = ["client", "stub"]
 

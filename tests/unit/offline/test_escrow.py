@@ -28,7 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escro
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from lab.archives import archive, write_archive
-from unit.snapshot.world import MemoryStore
+from unit.backup.world import MemoryStore
 
 
 class FakeConnection:

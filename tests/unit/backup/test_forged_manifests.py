@@ -13,11 +13,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import find_risks
 from lab import archives
+from unit.backup.test_fetch import DAY, add
+from unit.backup.test_job import serve, world  # noqa: F401 - world is a fixture
+from unit.backup.world import NOW, MemoryStore, World
 from unit.modules.runner import Runner
 from unit.recovery.test_preflight import SNAPSHOT, decide, fresh_node
-from unit.snapshot.test_fetch import DAY, add
-from unit.snapshot.test_job import serve, world  # noqa: F401 - world is a fixture
-from unit.snapshot.world import NOW, MemoryStore, World
 
 
 def test_host_keeps_its_last_snapshot_of_a_key_generation(world: World) -> None:  # noqa: F811

@@ -9,8 +9,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.take import Upload
-from unit.snapshot.test_job import DAY, NAME, world  # noqa: F401 - fixture
-from unit.snapshot.world import CLUSTER_ID, NOW, MemoryStore
+from unit.backup.test_job import DAY, NAME, world  # noqa: F401 - fixture
+from unit.backup.world import CLUSTER_ID, NOW, MemoryStore
 
 
 def prune(store, own_names, min_count=1):

@@ -14,8 +14,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import take
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin
-from unit.snapshot.test_fetch import make_snapshot
-from unit.snapshot.world import NOW, MemoryStore
+from unit.backup.test_fetch import make_snapshot
+from unit.backup.world import NOW, MemoryStore
 
 
 @pytest.fixture

@@ -13,9 +13,9 @@ import pytest
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
 from tools.checkout import ROOT
-from unit.alerting.test_alertmanager_files import GROUP, Site
-from unit.alerting.test_overrides import customize, find
 from unit.modules.runner import Runner
+from unit.monitoring.test_alertmanager_files import GROUP, Site
+from unit.monitoring.test_overrides import customize, find
 
 RELEASED = ROOT / "tests" / "released"
 NAMES = {"fec4a4d": "HostDetectionBlind", "38bdca7f": "HostDetectionBlindSpots"}

@@ -29,7 +29,7 @@ from cryptography.hazmat.primitives import hashes
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.modules.runner import Runner
-from unit.tls.test_chain import DAY, NOW, CertPair, make_cert, make_namesake_cross_certificates
+from unit.pki.test_chain import DAY, NOW, CertPair, make_cert, make_namesake_cross_certificates
 
 OLD, NEW, DISTRIBUTION = (make_cert(name, ca=True) for name in ("Old", "New", "Distribution"))
 REBUILT = make_cert("Old", ca=True)

@@ -31,8 +31,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.restore_test import read_last_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from unit.backup.test_job import world  # noqa: F401
 from unit.modules.runner import Runner
-from unit.snapshot.test_job import world  # noqa: F401
 
 RELEASED = Path(__file__).parents[2] / "released"
 each_commit = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f"])

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from lab import archives
-from unit.snapshot.world import NOW, MemoryStore
+from unit.backup.world import NOW, MemoryStore
 
 DAY = timedelta(days=1)
 STATE = b"".join(archives.encode_entry(*entry) for entry in archives.SMALL)
