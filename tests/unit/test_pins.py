@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from jinja2 import Template
 from packaging.requirements import Requirement
 
 ROOT = Path(__file__).parents[2]
@@ -28,7 +29,11 @@ def test_roles_install_only_wheels_with_hashes() -> None:
     assert files
     for path in files:
         (pip,) = (task[name] for task in yaml.safe_load(path.read_text()) for name in task if name.endswith(".pip"))
-        assert {"--require-hashes", "--only-binary=:all:"} <= set(pip.get("extra_args", "").split()), path
+        # A list of requirements from the operator has no hashes.
+        arguments = Template(pip.get("extra_args", "").partition("}}")[0] + "}}").render(
+            __vault_snapshot_has_list=False
+        )
+        assert {"--require-hashes", "--only-binary=:all:"} <= set(arguments.split()), path
 
 
 @pytest.mark.parametrize("python", ["3.9", "3.10", "3.11", "3.14"])

@@ -44,6 +44,7 @@ def list_tasks() -> list[tuple[str, dict[str, Any]]]:
     return [
         (str(path.relative_to(ROOT)), task)
         for path in paths
+        if not path.is_symlink()
         for task in tasks(yaml.load(path.read_text(), yaml.CSafeLoader))
     ]
 

@@ -27,6 +27,7 @@ from ..base.paths import (
     open_private_directory,
     remove_empty_directory,
     remove_file,
+    rename,
     set_up_directory,
 )
 from ..base.renamed import AGENT_UNITS
@@ -199,7 +200,7 @@ class Service:
 
     def _move(self, source: str, target: str) -> None:
         try:
-            os.rename(self.host.path(source), self.host.path(target))
+            rename(self.host.path(source), os.path.basename(target))
         except OSError as error:
             raise ServiceError(f"Cannot move {source}: {explain(error)}. Fix the cause and run this again.") from error
 

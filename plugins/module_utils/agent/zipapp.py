@@ -169,7 +169,7 @@ def _pack(files: Mapping[str, bytes], prefix: bytes = b"", compression: int = zi
         for path, code in sorted(files.items()):
             entry = zipfile.ZipInfo(path, EPOCH)
             entry.external_attr = 0o644 << 16
-            archive.writestr(entry, code, compression)
+            archive.writestr(entry, code, compression, compresslevel=9)
     return buffer.getvalue()
 
 

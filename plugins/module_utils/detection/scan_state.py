@@ -31,7 +31,7 @@ from typing import Any, NamedTuple, Optional
 from ..base.directories import open_directory
 from ..base.errors import DetectionError, FileError
 from ..base.files import Name, explain, is_refusal, new_file
-from ..base.paths import open_for_reading, split
+from ..base.paths import open_for_reading, remove_file, split
 from ..base.renamed import DETECTION_RULES, EVIDENCE, with_earlier_keys
 from ..base.untrusted import load_json
 from ..notify.events import RULES_OF_ANY_USER
@@ -190,7 +190,7 @@ class ScanState:
             file.write(_TAIL % digest.hexdigest().encode())
         if self._earlier_file:
             with suppress(OSError):
-                os.unlink(self._earlier_file)
+                remove_file(self._earlier_file)
         self.load_error, self._damaged_files, self._earlier_file = "", [], ""
 
     def update(self, scans: Mapping[str, Scan], now: float, host: str, reminder_seconds: float) -> list[Event]:

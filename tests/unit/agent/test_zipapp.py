@@ -55,12 +55,12 @@ def test_contains_the_imports_of_the_command_line_and_their_packages(content: by
         "custodes/__init__.py",
         "custodes/agent/cli.py",
         "custodes/agent/config.py",
-        "custodes/host/files.py",
+        "custodes/base/files.py",
         "custodes/snapshot/__init__.py",
         "custodes/snapshot/archive.py",
-        "custodes/snapshot/job.py",
-        "custodes/snapshot/stores/__init__.py",
-        "custodes/snapshot/stores/filesystem.py",
+        "custodes/backup/job.py",
+        "custodes/stores/__init__.py",
+        "custodes/stores/filesystem.py",
         "custodes/vault/client.py",
     } <= set(members)
 

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import grp
+import json
 import os
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -39,7 +40,10 @@ def attacker() -> Iterator[Attacker]:
         yield started
 
 
-def create_directory(path: Path, mode: int = 0o700, content: str = '{"name": "x"}') -> Path:
+STATE = {"name": "x", "description": "a fault", "rollback": ["true"]}
+
+
+def create_directory(path: Path, mode: int = 0o700, content: str = json.dumps(STATE)) -> Path:
     path.mkdir()
     path.chmod(mode)
     (path / "x.json").write_text(content)
@@ -51,7 +55,7 @@ def test_directory_with_an_acl_is_not_trusted(attacker: Attacker) -> None:
     parent = create_directory(attacker.directory / "parent", 0o775)
     state = create_directory(parent / "state")
     (parent / "link").symlink_to("state")
-    assert FaultInjector(state).state("x") == {"name": "x"}
+    assert FaultInjector(state).state("x") == STATE
     assert service_paths.resolve(f"{parent}/link") == str(state)
     allow_by_acl(parent)
     with pytest.raises(FileError, match="0775 with an ACL"):
@@ -59,7 +63,7 @@ def test_directory_with_an_acl_is_not_trusted(attacker: Attacker) -> None:
     with pytest.raises(FileError, match="link that another user"):
         service_paths.resolve(f"{parent}/link")
     parent.chmod(0o755)
-    assert FaultInjector(state).state("x") == {"name": "x"}
+    assert FaultInjector(state).state("x") == STATE
 
 
 def test_fault_state_comes_from_the_checked_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -70,7 +74,7 @@ def test_fault_state_comes_from_the_checked_directory(tmp_path: Path, monkeypatc
         create_directory(state, content='{"rollback": ["planted"]}')
 
     monkeypatch.setattr(Directory, "check_private", swap)
-    assert FaultInjector(state).state("x") == {"name": "x"}
+    assert FaultInjector(state).state("x") == STATE
 
 
 WIDEN: dict[str, Callable[[Path], object]] = {
