@@ -78,6 +78,9 @@ leases:
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import Postcheck
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster_name import list_stale_names
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.consistency import avoid_standby_reads
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import OPENBAO
@@ -104,6 +107,8 @@ def main() -> None:
                 namespaces=read_health(client).product == OPENBAO,
                 databases=options["check_databases"] and not module.check_mode,
             )
+        if nodes := [VaultClient(module.connection(url)) for url in options["nodes"]]:
+            result["problems"] += list_stale_names(read_cluster(nodes).nodes)
         return {"changed": False, **result}
 
     module.run(action)

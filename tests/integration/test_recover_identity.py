@@ -66,7 +66,9 @@ def test_nodes_that_cannot_restart_continue_and_can_be_recovered_again(lose_clus
     assert "Unseal every node" in [step["name"] for step in failed.record["steps"]], failed.output
     assert read_names(cluster)[0] != name
     assert playbook.run("--check").rc == 0
-    assert_continued(playbook.run())
+    finished = playbook.run()
+    assert_continued(finished)
+    assert [action for action in finished.record["required_actions"] if read_names(cluster)[0] in action]
 
     again = playbook.run(vault_recovery_confirm=name, vault_recovery_target_token=token)
     assert again.rc == 0, again.output

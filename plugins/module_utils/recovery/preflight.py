@@ -224,6 +224,8 @@ def plan(inputs: PlanInputs) -> Plan:
                 "restart OpenBao on every node after the restore, because its standbys keep serving reads from the old "
                 "mounts (restart the nodes yourself if they are neither inventory hosts nor pods)"
             )
+        elif action in (INITIALIZE, CONTINUE):
+            steps.append("restart the server on every inventory host, if its configuration has no cluster_name")
         if snapshot_seal == "shamir":
             steps.append("unseal every node with the key shares")
         steps += ["wait until every node serves requests", "read the canaries and write the record"]

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -27,6 +27,18 @@ _GENERATED = re.compile(r"vault-cluster-[0-9a-f]{8}")
 def choose_name(names: Iterable[str | None]) -> str | None:
     """Return the name that most nodes of one cluster report. In a tie, return the first of these names."""
     return next((name for name, _count in Counter(filter(None, names)).most_common(1)), None)
+
+
+def list_stale_names(nodes: Sequence[NodeHealth]) -> list[str]:
+    """Return a message with the remedy if the nodes of one cluster report different generated names."""
+    names = {node.cluster_name for node in nodes if node.cluster_name}
+    if len(names) < 2 or not any(map(_GENERATED.fullmatch, names)):
+        return []
+    message = (
+        f"The nodes report different cluster names ({', '.join(sorted(names))}), so new snapshots can get the wrong "
+        "name. Restart Vault on all nodes simultaneously."
+    )
+    return [message]
 
 
 def read_cluster_name(client: VaultClient, health: NodeHealth) -> str | None:

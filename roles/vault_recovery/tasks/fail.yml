@@ -62,4 +62,4 @@
     __vault_recovery_lock_notice: >-
       {{ ' The nodes stay locked. Run the playbook again with the same recovery directory, ' ~ __vault_recovery_directory ~
       '. To use another directory, set vault_recovery_force_unlock to ' ~ __vault_recovery_holder.id ~
-      '.' if __vault_recovery_keeps_lock and __vault_recovery_locks else '' }}
+      '.' if __vault_recovery_keeps_lock and __vault_recovery_locks | map(attribute='locked', default=false) is any else '' }}

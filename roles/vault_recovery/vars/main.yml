@@ -95,7 +95,8 @@ __vault_recovery_restarted: >-
 # must precede the unseal and the canaries.
 __vault_recovery_keeps_temporary_name: >-
   {{ (__vault_recovery_temporary_step.journal | default(__vault_recovery_run.journal)).temporary_cluster_name | default('', true)
-  is match('vault-cluster-[0-9a-f]{8}$') and __vault_recovery_canaries is not defined and not __vault_recovery_statefulset and not __vault_recovery_is_drill }}
+  is match('vault-cluster-[0-9a-f]{8}$') and __vault_recovery_canaries is not defined and not __vault_recovery_statefulset and not __vault_recovery_is_drill
+  and __vault_recovery_host_locks | select('unreachable') | length == 0 }}
 __vault_recovery_name_reason: a node still reports the name of the temporary cluster
 # Why Vault must restart on every node after the restore. Empty if no restart is needed.
 __vault_recovery_restart_reason: >-
