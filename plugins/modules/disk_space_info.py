@@ -19,6 +19,7 @@ description:
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes.info
+  - custodes.security_dr.building_block
 options:
   path:
     description:

@@ -21,6 +21,7 @@ author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
   - custodes.security_dr.log_pipeline
+  - custodes.security_dr.building_block
 attributes:
   check_mode:
     support: full

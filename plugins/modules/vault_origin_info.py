@@ -18,6 +18,7 @@ description:
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes.info
+  - custodes.security_dr.building_block
 options:
   urls:
     description: Addresses of the nodes, such as V(https://vault-1:8200).

@@ -17,6 +17,7 @@ author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
   - custodes.security_dr.attributes.info
+  - custodes.security_dr.building_block
 options:
   recovery:
     description:

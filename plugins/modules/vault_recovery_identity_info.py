@@ -19,6 +19,7 @@ extends_documentation_fragment:
   - custodes.security_dr.connection
   - custodes.security_dr.auth
   - custodes.security_dr.attributes
+  - custodes.security_dr.building_block
 attributes:
   check_mode:
     support: full

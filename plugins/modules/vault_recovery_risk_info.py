@@ -18,6 +18,7 @@ author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
   - custodes.security_dr.attributes.info
+  - custodes.security_dr.building_block
 options:
   snapshot:
     description: Description of the snapshot, as returned by M(custodes.security_dr.vault_raft_snapshot_find).

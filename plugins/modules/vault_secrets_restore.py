@@ -26,6 +26,7 @@ extends_documentation_fragment:
   - custodes.security_dr.store
   - custodes.security_dr.restored_node
   - custodes.security_dr.attributes
+  - custodes.security_dr.building_block
 attributes:
   check_mode:
     support: partial

@@ -17,6 +17,7 @@ extends_documentation_fragment:
   - custodes.security_dr.store
   - custodes.security_dr.restored_node
   - custodes.security_dr.attributes.info
+  - custodes.security_dr.building_block
 options:
   old:
     description:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -15,6 +16,7 @@ from pathlib import Path
 
 from lab.cache import cache_directory, locked
 from tools.checkout import ROOT, collect_garbage_rarely, create_venv, files, read_galaxy
+from tools.reference import list_modules
 
 COLLECTION = "custodes.security_dr"
 OUTPUT = ROOT / "build" / "docs"
@@ -118,6 +120,7 @@ def _generate_reference(directory: Path, env: dict[str, str]) -> None:
     config = f"--config-file={ROOT}/docs/docsite/antsibull-docs.cfg"
     generate = ["antsibull-docs", config, "collection", "--use-current", "--squash-hierarchy", "--fail-on-error"]
     subprocess.run([*generate, "--no-breadcrumbs", "--dest-dir", ".", COLLECTION], cwd=directory, env=env, check=True)
+    _set_building_blocks_apart(directory / "index.rst")
     links = [
         f".. _{label}:\n\n{label.replace('_', ' ').capitalize()}\n{'-' * len(label)}\n\n"
         f"See https://docs.ansible.com/ansible/latest/{page}\n"
@@ -125,6 +128,16 @@ def _generate_reference(directory: Path, env: dict[str, str]) -> None:
     ]
     title = "Ansible's own documentation"
     (directory / "ansible.rst").write_text("\n".join([":orphan:", "", title, "=" * len(title), "", *links]))
+
+
+def _set_building_blocks_apart(index: Path) -> None:
+    """Split the generated list of the modules."""
+    text, names = index.read_text(), list_modules(building_blocks=True)
+    items = {match[1]: match[0] for match in re.finditer(r"(?m)^\* :ansplugin:`(\w+) module .*\n", text)}
+    main_items = [item for name, item in items.items() if name not in names]
+    lists = [*main_items, "\nBuilding blocks\n~~~~~~~~~~~~~~~\n\n", *(items[name] for name in names)]
+    before, after = text.split("".join(items.values()))
+    index.write_text("".join([before, *lists, after]))
 
 
 def main() -> None:

@@ -12,7 +12,7 @@ from __future__ import annotations
 import ast
 import re
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -35,6 +35,7 @@ COVERAGE = ROOT / "docs" / "reference" / "host-detection-coverage.md"
 ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
 UPGRADING = ROOT / "docs" / "reference" / "upgrading.md"
+BUILDING_BLOCK = "custodes.security_dr.building_block"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 MARKUP = re.compile(r"\b[CVOBIM]\(((?:[^()]|\([^()]*\))*)\)")
 
@@ -70,16 +71,22 @@ def options(role: str) -> str:
     return "\n".join(rows) + "\n"
 
 
-def modules() -> str:
-    """Return the list of the modules with their short descriptions."""
-    return "| module | |\n| --- | --- |\n" + "".join(f"| `{name}` | {text} |\n" for name, text in _modules())
-
-
-def _modules() -> Iterator[tuple[str, str]]:
+def list_modules(*, building_blocks: bool) -> dict[str, str]:
+    """Return the short descriptions of the building blocks, or of the other modules."""
+    found = {}
     for path in sorted((ROOT / "plugins" / "modules").glob("[!_]*.py")):
         for node in ast.parse(path.read_text()).body:
             if isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") == "DOCUMENTATION":
-                yield path.stem, markdown(yaml.safe_load(ast.literal_eval(node.value))["short_description"])
+                documentation = yaml.safe_load(ast.literal_eval(node.value))
+                if (BUILDING_BLOCK in documentation["extends_documentation_fragment"]) == building_blocks:
+                    found[path.stem] = markdown(documentation["short_description"])
+    return found
+
+
+def modules(*, building_blocks: bool = False) -> str:
+    """Return the table of the modules for users' own tasks."""
+    rows = [f"| `{name}` | {text} |\n" for name, text in list_modules(building_blocks=building_blocks).items()]
+    return "| module | |\n| --- | --- |\n" + "".join(rows)
 
 
 def roles() -> str:
@@ -182,6 +189,7 @@ def regenerate(path: Path) -> str:
         table.__name__: table
         for table in (modules, roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names)
     }
+    generators["building_blocks"] = lambda: modules(building_blocks=True)
     generators["options"] = lambda: options(path.parent.name)
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
