@@ -6,18 +6,18 @@
 from __future__ import annotations
 
 import os
-import re
 import shlex
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, ClassVar
 
 from ..base.errors import DrillError
 from ..base.untrusted import DataError, load_json
+from ..net.kubectl import Kubectl, explain_failure
+from ..net.kubernetes_objects import get_condition, get_field, get_phase
 from .fault_commands import REPAIR_FIRST, Fault, Run, describe_failure
 
-_REQUEST_TIMEOUT = "--request-timeout=10s"
 _MAX_NAMES = 5
 _WORKLOAD = {
     "metadata": {"generation": int},
@@ -30,8 +30,6 @@ _WORKLOAD = {
 }
 _PODS = {"items": [{"metadata": {"name": str}, "status": {"phase": str, "conditions": [dict]}}]}
 _OPERATORS = {"In": "{0} in ({1})", "NotIn": "{0} notin ({1})", "Exists": "{0}", "DoesNotExist": "!{0}"}
-# Before its reason, kubectl prints an empty list, and a log line for each attempt to reach the API server.
-_NOISE = r"(?m)^(?:[EWI]\d{4} \d\d:.*|[{}]|    .*)$"
 
 
 @dataclass(frozen=True)
@@ -61,7 +59,7 @@ class KubernetesFault(Fault):
         """
         kubectl = self._choose_options(run)
         spec = kubernetes_fault(self.name, self.target, kubectl)._read_workload(run)["spec"]  # noqa: SLF001 - same class
-        if (spec.get("persistentVolumeClaimRetentionPolicy") or {}).get("whenScaled") == "Delete":
+        if get_field(spec, "persistentVolumeClaimRetentionPolicy", "whenScaled") == "Delete":
             raise DrillError(
                 f"{self._label} has persistentVolumeClaimRetentionPolicy.whenScaled: Delete, so Kubernetes would "
                 "delete its volumes at 0 replicas. Set the policy to Retain, or use another fault."
@@ -135,20 +133,19 @@ class KubernetesFault(Fault):
         return f"{self.target['workload']} in {self.target['namespace']}"
 
     def _choose_options(self, run: Run) -> list[str]:
-        kubeconfig, context = self.target.get("kubeconfig"), self.target.get("context")
-        kubectl = ["kubectl", f"--kubeconfig={Path(kubeconfig).absolute()}"] if kubeconfig else ["kubectl"]
-        namespace = f"--namespace={self.target['namespace']}"
-        if not context:
+        path = self.target.get("kubeconfig")
+        kubectl = Kubectl(self.target["namespace"], path and str(Path(path).absolute()), self.target.get("context"))
+        if not kubectl.context:
             # Name the context, so that the rollback reaches the same cluster after a `kubectl config use-context`.
-            argv = [*kubectl, "config", "current-context"]
+            argv = kubectl.build("config", "current-context")
             status, output = run(argv)
-            if status != 0 and not kubeconfig and "KUBERNETES_SERVICE_HOST" in os.environ:
+            if status != 0 and not path and "KUBERNETES_SERVICE_HOST" in os.environ:
                 # With --request-timeout, kubectl ignores the pod's service account and connects to localhost:8080.
-                return [*kubectl, namespace]
+                return kubectl.build()
             if status != 0:
                 raise DrillError(self._describe(argv, status, output))
-            context = output.strip()
-        return [*kubectl, f"--context={context}", namespace, _REQUEST_TIMEOUT]
+            kubectl = replace(kubectl, context=output.strip())
+        return kubectl.build("--request-timeout=10s")
 
     def _why_not_ready(self, run: Run) -> str:
         workload = self._read_workload(run)
@@ -157,14 +154,14 @@ class KubernetesFault(Fault):
             return f"{self._label} is scaled to 0 replicas."
         pods = self._read_pods(run, workload)
         # The status can be outdated, and the selector can match pods of other owners, so both counts must be reached.
-        ready = min(list(pods.values()).count("Ready"), (workload.get("status") or {}).get("readyReplicas") or 0)
+        ready = min(list(pods.values()).count("Ready"), get_field(workload, "status", "readyReplicas") or 0)
         if ready < desired:
             return f"{self._label} has {ready} of {desired} ready replicas. Pods: {_list_pods(pods) or 'none'}."
         return self._why_unobserved(workload)
 
     def _why_unobserved(self, workload: Mapping[str, Any]) -> str:
-        observed = (workload.get("status") or {}).get("observedGeneration")
-        if isinstance(observed, int) and observed < ((workload.get("metadata") or {}).get("generation") or 0):
+        observed = get_field(workload, "status", "observedGeneration")
+        if isinstance(observed, int) and observed < (get_field(workload, "metadata", "generation") or 0):
             return f"{self._label} has a change that its controller has not processed."
         return ""
 
@@ -181,7 +178,7 @@ class KubernetesFault(Fault):
     def _read_pods(self, run: Run, workload: Mapping[str, Any]) -> dict[str, str]:
         """Return the state of each pod by name. Evicted and completed pods run nothing and can stay for weeks."""
         pods = self._get(run, _PODS, "pods", f"--selector={_format_selector(workload['spec']['selector'])}")
-        states = {(pod.get("metadata") or {}).get("name") or "": _get_state(pod) for pod in pods.get("items") or []}
+        states = {get_field(pod, "metadata", "name") or "": _get_state(pod) for pod in pods.get("items") or []}
         return {name: state for name, state in states.items() if state not in ("Succeeded", "Failed")}
 
     def _get(self, run: Run, schema: object, *arguments: str) -> Any:
@@ -195,12 +192,10 @@ class KubernetesFault(Fault):
             raise DrillError(f"Cannot read the output of '{self.show(argv)}': {error}.") from error
 
     def _describe(self, argv: Sequence[str], status: int, output: str) -> str:
-        message = describe_failure(argv, status, re.sub(_NOISE, "", output).strip() or output, self.show(argv))
+        text, _reason, advice = explain_failure(output, "drill-fault")
         if status == 127:
-            return f"{message} Install kubectl on this host, or add its directory to PATH."
-        if re.search(r'is forbidden: User "', output):
-            return f"{message} The collection's manifests/rbac/drill-fault.yml has the required permissions."
-        return message
+            advice = " Install kubectl on this host, or add its directory to PATH."
+        return describe_failure(argv, status, text, self.show(argv)) + advice
 
 
 def kubernetes_fault(
@@ -225,13 +220,9 @@ def _format_selector(selector: Mapping[str, Any]) -> str:
 
 
 def _get_state(pod: Mapping[str, Any]) -> str:
-    status = pod.get("status") or {}
-    if (pod.get("metadata") or {}).get("deletionTimestamp"):
-        return "Terminating"
-    if status.get("phase") != "Running":
-        return status.get("phase") or "Unknown"
-    conditions = [(item.get("type"), item.get("status")) for item in status.get("conditions") or []]
-    return "Ready" if ("Ready", "True") in conditions else "not ready"
+    if (phase := get_phase(pod)) != "Running":
+        return phase or "Unknown"
+    return "Ready" if get_condition(pod, "Ready").get("status") == "True" else "not ready"
 
 
 def _list_pods(pods: Mapping[str, str]) -> str:

@@ -25,10 +25,13 @@ REQUEST_TIMEOUT = 20.0
 
 MAX_PORT_FORWARDS = 20
 
-_ADVICE = {
-    "Forbidden": " Grant the permissions in manifests/rbac/vault-recovery.yml.",
-    "Unauthorized": " Log in to the cluster again, or check the credentials in the kubeconfig.",
-}
+_ADVICE = (
+    (r"(connection|connect) to the server", " Check the context, and that this host can reach the API server."),
+    (r"is forbidden: User ", " Grant the permissions in manifests/rbac/{}.yml."),
+    (r"\(Unauthorized\)", " Log in to the cluster again, or check the credentials in the kubeconfig."),
+)
+# Before its reason, kubectl prints an empty list, and a log line for each attempt to reach the API server.
+_NOISE = r'(?m)^(?:[EWI]\d{4} .*|\{| *\}| {4,}".*)$'
 
 # kubectl ignores its standard input. The shell stops kubectl when this process closes the pipe, or is killed.
 _UNTIL_STDIN_CLOSES = '"$@" & exec >&- 2>&-; read -r line; kill $!'
@@ -59,7 +62,11 @@ class Kubectl:
         if re.search(r"[{\n]", self.kubeconfig or ""):
             # The content has credentials, which must reach neither the command line nor an error.
             raise KubectlError("The kubeconfig option is not the path of a file. Set it to a path.", "Unusable")
-        options = {"namespace": self.namespace, "kubeconfig": self.kubeconfig, "context": self.context}
+        return self.build(*arguments)
+
+    def build(self, *arguments: str) -> list[str]:
+        """Return the command line without any check, for a caller that stores it or runs it in another way."""
+        options = {"kubeconfig": self.kubeconfig, "context": self.context, "namespace": self.namespace}
         return ["kubectl", *(f"--{name}={value}" for name, value in options.items() if value), *arguments]
 
     def run(
@@ -105,20 +112,21 @@ class Kubectl:
 
     def make_error(self, arguments: tuple[str, ...], output: str) -> KubectlError:
         """Return the error for the output of a failed command."""
-        # kubectl logs each retry of its API discovery before it prints the reason.
-        lines = [line for line in output.splitlines() if not re.match(r"[EWI]\d{4} ", line)] or output.splitlines()
-        text = shorten_output(hide_in_output(" ".join(lines)))
-        status = re.search(r"Error from server \((\w+)\)|\((Unauthorized)\)|is (forbidden)", text)
-        reason = next(filter(None, status.groups())).replace("forbidden", "Forbidden") if status else ""
-        advice = _ADVICE.get(reason, "")
-        if re.search(r"The connection to the server|Unable to connect to the server", text):
-            advice = " Check the context, and that this host can reach the API server."
+        text, reason, advice = explain_failure(output, "vault-recovery")
         context = f" of the context {self.context}" if self.context else ""
         return KubectlError(
             f"'kubectl {' '.join(arguments[:2])}' failed in the namespace {self.namespace}{context}: "
             f"{text.rstrip('.?')}.{advice}",
             reason,
         )
+
+
+def explain_failure(output: str, role: str) -> tuple[str, str, str]:
+    """Return kubectl's message, the `reason` of a KubectlError, and advice. `role` is a name in manifests/rbac."""
+    text = shorten_output(hide_in_output(" ".join((re.sub(_NOISE, "", output).strip() or output).splitlines())))
+    status = re.search(r"Error from server \((\w+)\)|\((Unauthorized)\)|is (forbidden)", text)
+    reason = next(filter(None, status.groups())).replace("forbidden", "Forbidden") if status else ""
+    return text, reason, next((advice.format(role) for sign, advice in _ADVICE if re.search(sign, text)), "")
 
 
 class PortForward:

@@ -165,18 +165,6 @@ def build_path(*segments: str) -> str:
     return "".join(f"/{quote(segment, safe='')}" for segment in segments)
 
 
-def get_field(value: Any, *keys: str) -> Any:
-    """Return a nested field, or None. The API server omits empty fields, and a controller adds the status later."""
-    for key in keys:
-        value = (value or {}).get(key)
-    return value
-
-
-def get_condition(resource: Any, kind: str) -> Any:
-    """Return a status condition, or an empty dictionary."""
-    return next((item for item in get_field(resource, "status", "conditions") or [] if item.get("type") == kind), {})
-
-
 def connect(options: Mapping[str, Any]) -> KubernetesApi:
     """Return the API server for the options in doc_fragments/kubernetes.py. Raises CaError, ImportError."""
     if (options["kubeconfig"] or "").startswith("{") or "\n" in (options["kubeconfig"] or ""):

@@ -19,7 +19,8 @@ from typing import Any, Optional
 
 from ..base.errors import CaError, CustodesError
 from ..base.untrusted import parse_timestamp
-from ..net.kubernetes_api import KubernetesApi, KubernetesError, build_path, get_condition, get_field
+from ..net.kubernetes_api import KubernetesApi, KubernetesError, build_path
+from ..net.kubernetes_objects import get_condition, get_field
 from .chain import Bundle, parse_certificates, verify_chain
 
 _GROUP = "cert-manager.io"

@@ -16,14 +16,8 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import CaError, TlsError
-from ..net.kubernetes_api import (
-    InvalidResponseError,
-    KubernetesApi,
-    KubernetesError,
-    build_path,
-    get_condition,
-    get_field,
-)
+from ..net.kubernetes_api import InvalidResponseError, KubernetesApi, KubernetesError, build_path
+from ..net.kubernetes_objects import get_condition, get_field
 from .roots import Root, reject_expired
 from .store_files import parse_replaceable, reject_unlisted
 

@@ -13,6 +13,7 @@ from dataclasses import asdict, dataclass, replace
 from typing import IO, Any, Optional
 
 from ..net.kubectl import REQUEST_TIMEOUT, Kubectl, KubectlError
+from ..net.kubernetes_objects import get_field, get_phase
 
 _METADATA = {"name": str, "uid": str, "deletionTimestamp": str}
 _CONTAINER = {
@@ -151,10 +152,8 @@ class StatefulSet:
 
     def _read_pod(self, pod: str) -> tuple[Optional[str], str]:
         """Return the UID and the phase of a pod."""
-        found = self.kubectl.get(f"pod/{pod}", schema=_POD) or {}
-        metadata, status = found.get("metadata") or {}, found.get("status") or {}
-        phase = "Terminating" if metadata.get("deletionTimestamp") else status.get("phase") or "not created yet"
-        return metadata.get("uid"), phase
+        found = self.kubectl.get(f"pod/{pod}", schema=_POD)
+        return get_field(found, "metadata", "uid"), get_phase(found) or "not created yet"
 
 
 def make_kubectl(options: Mapping[str, Any]) -> Kubectl:
@@ -183,10 +182,10 @@ def read_statefulset(kubectl: Kubectl, name: str) -> StatefulSet:
     spec = found.get("spec") or {}
     if not spec.get("replicas"):
         raise KubectlError(f"The {where} has 0 replicas. Nothing was changed. Scale it to the size of the cluster.")
-    claims = [(claim.get("metadata") or {}).get("name") for claim in spec.get("volumeClaimTemplates") or []]
+    claims = [get_field(claim, "metadata", "name") for claim in spec.get("volumeClaimTemplates") or []]
     # The charts have the claims "data" and, optionally, "audit".
     volume = "data" if "data" in claims else next((claim for claim in claims if claim not in (None, "audit")), "")
-    containers = ((spec.get("template") or {}).get("spec") or {}).get("containers") or []
+    containers = get_field(spec, "template", "spec", "containers") or []
     mounts = [
         (container, mount)
         for container in containers
@@ -203,7 +202,7 @@ def read_statefulset(kubectl: Kubectl, name: str) -> StatefulSet:
     variables = {item.get("name"): item.get("value") or "" for item in container.get("env") or []}
     address = re.fullmatch(r"(https?)://.*:(\d+)/?", variables.get("BAO_ADDR") or variables.get("VAULT_ADDR") or "")
     scheme, port = address.groups() if address else ("https", "8200")
-    first = (spec.get("ordinals") or {}).get("start") or 0
+    first = get_field(spec, "ordinals", "start") or 0
     pods = [f"{name}-{number}" for number in range(first, first + min(spec["replicas"], 100))]
     urls = {pod: f"{scheme}://{pod}.{spec.get('serviceName') or name}:{port}" for pod in pods}
     parallel = spec.get("podManagementPolicy") == "Parallel"

@@ -74,3 +74,12 @@ def test_request_timeout_is_left_out_only_for_the_service_account_of_a_pod(monke
 def test_kubectl_must_work_in_the_environment_of_the_systemd_timer(tmp_path: Path) -> None:
     with pytest.raises(DrillError, match="Nothing was injected: kubectl fails with the rollback timer's environment"):
         FaultInjector(tmp_path, Kubectl(2, READY, READY, failing="env"), systemd=True).inject(FAULT, 600, 5)
+
+
+@pytest.mark.parametrize(("cause", "is_permission"), [('User "drill" cannot list', True), ("exceeded quota", False)])
+def test_failure_has_the_reason_without_the_noise_of_kubectl(cause, is_permission):
+    empty = json.dumps({"items": [], "metadata": {"resourceVersion": ""}}, indent=4)
+    reason = f"Error from server (Forbidden): pods is forbidden: {cause}"
+    message = FAULT.why_unhealthy(lambda _argv: (1, f"{empty}\nE1226 11:00:00.1 1 memcache.go:265] retry\n{reason}\n"))
+    assert f"status 1: {reason}." in message
+    assert ("manifests/rbac/drill-fault.yml" in message) is is_permission

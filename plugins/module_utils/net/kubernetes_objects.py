@@ -1,0 +1,25 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read Kubernetes objects, whether kubectl or `kubernetes_api` fetched them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+
+def get_field(value: Any, *keys: str) -> Any:
+    """Return a nested field, or None. The API server omits empty fields, and a controller adds the status later."""
+    for key in keys:
+        value = (value or {}).get(key)
+    return value
+
+
+def get_condition(resource: Any, kind: str) -> Any:
+    """Return a status condition, or an empty dictionary."""
+    return next((item for item in get_field(resource, "status", "conditions") or [] if item.get("type") == kind), {})
+
+
+def get_phase(pod: Any) -> str:
+    """Return the phase of a pod, Terminating if it is being deleted, or an empty string if it has no status."""
+    return "Terminating" if get_field(pod, "metadata", "deletionTimestamp") else get_field(pod, "status", "phase") or ""
