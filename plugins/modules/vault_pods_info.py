@@ -81,7 +81,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pods import check_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.pods import inspect_pods
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import known_dependencies
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Manifest, known_dependencies
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 
 
@@ -112,7 +112,8 @@ def main() -> None:
         if options["raft_data"]:
             result["pods"] = inspect_pods(statefulset, options["data_path"] or statefulset.data_path)
         if options["snapshot"]:
-            dependencies = known_dependencies(options["snapshot"].get("manifest") or {})
+            manifest: Manifest = options["snapshot"].get("manifest") or Manifest()
+            dependencies = known_dependencies(manifest)
             result["node_checks"] = check_pods(statefulset, dependencies)
         return result
 

@@ -101,7 +101,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node
     create_directory,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_process import find_server
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import known_dependencies
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Manifest, known_dependencies
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import get_passport
 
 
@@ -128,7 +128,8 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         server = find_server(_read_main_pid(module, options["service"]), options["port"])
-        dependencies = known_dependencies(options["snapshot"].get("manifest") or {})
+        manifest: Manifest = options["snapshot"].get("manifest") or Manifest()
+        dependencies = known_dependencies(manifest)
         missing = creatable_directories(dependencies["audit_devices"], options["directory_prefixes"])
         confirmed = sorted({directory.rstrip("/") for directory in options["create_directories"]} & set(missing))
         for directory in () if module.check_mode else confirmed:

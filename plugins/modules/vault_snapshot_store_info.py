@@ -84,10 +84,8 @@ stores:
 
 from datetime import datetime, timezone
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import (
-    describe_ignored,
-    summarize_stores,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import describe_ignored
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store

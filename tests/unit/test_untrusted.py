@@ -18,7 +18,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import (
     DataError,

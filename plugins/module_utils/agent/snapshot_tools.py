@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any, Optional, TextIO
 
 from ..backup import diff
-from ..backup.catalog import summarize_stores
 from ..backup.fetch import LATEST, PREVIOUS, fetch
+from ..backup.listing import summarize_stores
 from ..base.errors import ConfigError, CustodesError
 from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory

@@ -1,25 +1,24 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""List the snapshots in one or more stores."""
+"""Find the copies of snapshots in one or more stores, and sort them by age."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta, timezone
 from itertools import islice
-from typing import Any
 
 from ..base.errors import CustodesError, FileError, InvalidResponseError, ManifestError, RefusedError, StoreError
 from ..base.text import escape_line
 from ..base.untrusted import DataError, parse_timestamp
 from ..snapshot.archive import SnapshotReader
-from ..snapshot.names import UNKNOWN_TIME, format_taken_at, time_in_name
+from ..snapshot.manifest import Manifest
+from ..snapshot.names import UNKNOWN_TIME, time_in_name
 from ..stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, check_name
-from .restore_tests import read_restore_test
 
 _NO_TIME = datetime.min.replace(tzinfo=timezone.utc)
 
@@ -33,7 +32,7 @@ MAX_UNREADABLE_MANIFESTS = 3
 MAX_NAME_DELAY = timedelta(minutes=5)
 """An operator can choose a snapshot's name. The time in that name may be at most this much later than the snapshot."""
 
-_MAX_COMPARED = 20
+MAX_COMPARED = 20
 """Maximum number of manifests or tar headers to read in each search for an older or a newer snapshot."""
 
 _MAX_REASON_LENGTH = 1000
@@ -75,7 +74,7 @@ class Copy:
     entry: StoredSnapshot
     listing: Sequence[StoredSnapshot] = field(default=(), compare=False, repr=False)
 
-    def manifest(self) -> dict[str, Any] | None:
+    def manifest(self) -> Manifest | None:
         """Return the manifest of the snapshot. Set ``flagged`` if the snapshot is older than the time in its name.
 
         Raises FileError.
@@ -87,7 +86,7 @@ class Copy:
         with isolate_store(self.store):
             return flag_if_misdated(self.entry, self.store.read_manifest(self.entry.name))
 
-    def compared_manifest(self) -> dict[str, Any] | None:
+    def compared_manifest(self) -> Manifest | None:
         """Return the result of `manifest`, and also flag this snapshot if it duplicates an outdated one.
 
         The original is outdated if a snapshot dated between the two has a higher Raft index. This check needs extra
@@ -123,11 +122,11 @@ class Copy:
                 return entry.name
         return None
 
-    def _read_older(self, entries: Iterable[StoredSnapshot]) -> Iterator[tuple[StoredSnapshot, dict[str, Any]]]:
+    def _read_older(self, entries: Iterable[StoredSnapshot]) -> Iterator[tuple[StoredSnapshot, Manifest]]:
         older = (
             entry for entry in entries if entry.has_manifest and UNKNOWN_TIME < entry.taken_at < self.entry.taken_at
         )
-        for entry in islice(older, _MAX_COMPARED):
+        for entry in islice(older, MAX_COMPARED):
             try:
                 manifest = Copy(self.store, entry).manifest()
             except FileError as error:
@@ -138,16 +137,16 @@ class Copy:
                 yield entry, manifest
 
 
-def flag_if_misdated(entry: StoredSnapshot, manifest: dict[str, Any] | None) -> dict[str, Any] | None:
+def flag_if_misdated(entry: StoredSnapshot, manifest: Manifest | None) -> Manifest | None:
     """Return the manifest. Set ``flagged`` if the manifest shows that the snapshot is older than `entry` claims."""
     if manifest is None:
         return None
-    if manifest.get("flagged"):
+    if flagged := manifest.get("flagged"):
         # Escape and shorten the reason: messages quote it, and anyone who can write to the store can set it.
-        return {**manifest, "flagged": escape_line(manifest["flagged"][:_MAX_REASON_LENGTH])}
+        return {**manifest, "flagged": escape_line(flagged[:_MAX_REASON_LENGTH])}
     original_name = manifest.get("name") or entry.name
     tolerance = MAX_NAME_DELAY if original_name == entry.name else timedelta(0)
-    recorded = _get_recorded_time(manifest)
+    recorded = get_recorded_time(manifest)
     if recorded is None or entry.taken_at - recorded <= tolerance:
         return manifest
     reason = (
@@ -157,16 +156,16 @@ def flag_if_misdated(entry: StoredSnapshot, manifest: dict[str, Any] | None) -> 
     return {**manifest, "flagged": reason}
 
 
-def _get_recorded_time(manifest: Mapping[str, Any]) -> datetime | None:
+def get_recorded_time(manifest: Manifest) -> datetime | None:
     try:
         return datetime.fromtimestamp(parse_timestamp(manifest.get("taken_at")), timezone.utc)
     except DataError:
         return time_in_name(manifest.get("name") or "")
 
 
-def get_time(manifest: Mapping[str, Any] | None, written_at: int = 0) -> datetime:
+def get_time(manifest: Manifest | None, written_at: int = 0) -> datetime:
     """Return the time of a snapshot from its manifest, otherwise from its tar header, otherwise UNKNOWN_TIME."""
-    return _get_recorded_time(manifest or {}) or datetime.fromtimestamp(written_at, timezone.utc)
+    return get_recorded_time(manifest or {}) or datetime.fromtimestamp(written_at, timezone.utc)
 
 
 def _date_by_header(store: Store, entry: StoredSnapshot) -> StoredSnapshot:
@@ -180,7 +179,7 @@ def _date_by_manifest(store: Store, entry: StoredSnapshot) -> StoredSnapshot:
     """Return the entry with the time and the Raft index from its manifest, otherwise from its archive."""
     with suppress(FileError):
         manifest = store.read_manifest(entry.name) or {}
-        if recorded := _get_recorded_time(manifest):
+        if recorded := get_recorded_time(manifest):
             return replace(entry, taken_at=recorded, index=manifest.get("index") or 0)
     with suppress(FileError):
         return _date_by_header(store, entry)
@@ -290,7 +289,7 @@ def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
 
 def list_unverified(copies: Iterable[Copy], after: datetime, now: datetime) -> list[dict[str, str]]:
     """Return a rejection for the newest copy that is dated after `after` and has no manifest, if there is one."""
-    newer = (copy for copy in date_unverified(copies, _MAX_COMPARED) if after < copy.entry.taken_at <= now)
+    newer = (copy for copy in date_unverified(copies, MAX_COMPARED) if after < copy.entry.taken_at <= now)
     problem = "it has no manifest, so it is used only if you request it by name"
     newest = max(newer, key=lambda copy: copy.entry.taken_at, default=None)
     return [{"name": newest.entry.name, "store": newest.store.label, "problem": problem}] if newest else []
@@ -327,7 +326,7 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
 
 def iter_valid_copies(
     copies: Iterable[Copy], now: datetime, on_skip: Callable[[Copy, object], None] = lambda _copy, _reason: None
-) -> Iterator[tuple[Copy, dict[str, Any]]]:
+) -> Iterator[tuple[Copy, Manifest]]:
     """Yield the valid snapshots (verified and not flagged) with their manifests, newest first. Reads manifests lazily.
 
     Args:
@@ -351,107 +350,6 @@ def iter_valid_copies(
             on_skip(copy, f"It is flagged: {manifest['flagged']}.")
         elif manifest is not None:
             yield copy, manifest
-
-
-def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict[str, Any]:
-    """Return the snapshots and the state of the stores.
-
-    Args:
-        limit: maximum number of copies to describe. Each copy requires one request.
-
-    Raises:
-        FileError: no store can be read.
-    """
-    copies, unreachable = list_copies(stores)
-    unverified = date_unverified(copies, max(limit, _MAX_COMPARED))
-    descriptions = [_describe(copy) for copy in [*sort_newest_first(copies, now), *unverified][: max(limit, 0)]]
-    problems = {failure["store"]: failure["problem"] for failure in unreachable}
-    newest = []
-    for store in stores:
-        try:
-            valid = iter_valid_copies((copy for copy in copies if copy.store is store), now)
-            newest += [copy for copy, _manifest in islice(valid, 1)]
-        except FileError as error:
-            problems[store.label] = str(error)
-            if len(problems) == len(stores):
-                raise
-    latest = next(map(_describe, sort_newest_first(newest, now)), None)
-    return {
-        "latest": latest,
-        "snapshots": sorted(
-            descriptions, key=lambda snapshot: (not snapshot["verified"], snapshot["flagged"] is not None)
-        ),
-        "table": _format_table(descriptions, len(copies), now) + describe_ignored(stores),
-        "stores": [_describe_store(store, copies, problems.get(store.label)) for store in stores],
-    }
-
-
-def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datetime) -> list[str]:
-    """Return one line for each copy, newest first. The name of a snapshot contains its cluster and its time."""
-    rows = [["SNAPSHOT", "AGE", "SIZE", "SEAL", "STATUS", "STORE"]]
-    for snapshot in sorted(descriptions, key=lambda snapshot: snapshot["taken_at"] or "", reverse=True):
-        age = _format_age(now - datetime.fromisoformat(snapshot["taken_at"])) if snapshot["taken_at"] else "unknown"
-        size = (
-            f"{snapshot['size'] / 2**20:.1f} MiB"
-            if snapshot["size"] >= 2**20
-            else f"{snapshot['size'] / 2**10:.0f} KiB"
-        )
-        manifest = snapshot["manifest"] or {}
-        status = "escrow" if manifest.get("escrow_of") else "verified" if snapshot["verified"] else "no manifest"
-        if snapshot["verified"] and snapshot["size"] not in (manifest.get("size"), manifest.get("stored_size")):
-            status = "wrong size"
-        status = "unreadable manifest" if snapshot["problem"] else "flagged" if snapshot["flagged"] else status
-        status += f", restore test {snapshot['restore_test']['result']}" if snapshot["restore_test"] else ""
-        rows.append([snapshot["name"], age, size, manifest.get("seal_type") or "unknown", status, snapshot["store"]])
-    if len({snapshot["store"] for snapshot in descriptions}) < 2:
-        rows = [row[:-1] for row in rows]
-    rows = [[escape_line(cell) for cell in row] for row in rows]
-    widths = [max(map(len, column)) for column in zip(*rows)]
-    lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
-    return [*lines, f"{len(descriptions)} of {total} snapshots. Each status was recorded at backup time."]
-
-
-def _format_age(age: timedelta) -> str:
-    days, minutes = divmod(age // timedelta(minutes=1), 24 * 60)
-    return "future" if days < 0 else f"{days}d {minutes // 60}h" if days else f"{minutes // 60}h {minutes % 60}m"
-
-
-def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:
-    entries = [copy.entry for copy in copies if copy.store is store]
-    warnings = []
-    if problem is None:
-        try:
-            with isolate_store(store):
-                warnings = store.warnings()
-        except FileError as error:
-            warnings = [f"The store's protection settings could not be checked: {error}"]
-    return {
-        "store": store.label,
-        "problem": problem,
-        "count": len(entries),
-        "unverified": sum(not entry.has_manifest for entry in entries),
-        "size": sum(entry.size for entry in entries),
-        "warnings": warnings + describe_ignored([store]),
-    }
-
-
-def _describe(copy: Copy) -> dict[str, Any]:
-    problem, manifest = None, None
-    try:
-        manifest = copy.compared_manifest() if copy.entry.has_manifest else None
-    except FileError as error:
-        problem = str(error)
-    return {
-        "name": copy.entry.name,
-        "store": copy.store.label,
-        "taken_at": format_taken_at(_get_recorded_time(manifest or {}) or copy.entry.taken_at),
-        "size": copy.entry.size,
-        "verified": manifest is not None,
-        "flagged": (manifest or {}).get("flagged"),
-        "problem": problem,
-        "manifest": manifest,
-        "restore_test": read_restore_test(copy.store, copy.entry, manifest),
-    }
 
 
 def _read_index(copy: Copy) -> int | None:

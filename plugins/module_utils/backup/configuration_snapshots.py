@@ -26,7 +26,7 @@ from typing import IO, Any
 from ..base.errors import ConfigurationError, CustodesError, FileError
 from ..base.files import new_file, read_json
 from ..base.paths import make_directory, make_temporary_directory
-from ..snapshot.manifest import FORMAT
+from ..snapshot.manifest import FORMAT, Manifest
 from ..stores import open_store
 from ..stores.base import Store, limit_size
 from .catalog import list_copies, sort_newest_first
@@ -94,7 +94,7 @@ def save(stores: Sequence[Mapping[str, Any]], directory: Path, *, check_mode: bo
         file.seek(0)
         for chunk in iter(lambda: file.read(_CHUNK), b""):
             digest.update(chunk)
-        manifest = {
+        manifest: Manifest = {
             "format": FORMAT,
             "name": name,
             "taken_at": now.isoformat(),

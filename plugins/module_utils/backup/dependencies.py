@@ -18,7 +18,7 @@ from ..base.errors import VaultError
 from ..base.times import parse_time
 from ..base.untrusted import MAX_ITEMS, sanitize
 from ..snapshot.manifest import DEPENDENCIES
-from ..snapshot.passport import is_root_lease_path, secret_leases
+from ..snapshot.passport import Passport, is_root_lease_path, secret_leases
 from ..vault.audit import MARKER
 from ..vault.survey import Survey
 
@@ -29,7 +29,7 @@ _MAX_SECTION_BYTES = 48 * 1024
 """Size limit for one section, which keeps the manifest below its maximum size."""
 
 
-def read_dependencies(survey: Survey, passport: Mapping[str, Any], recovery_role: str | None = None) -> dict[str, Any]:
+def read_dependencies(survey: Survey, passport: Passport, recovery_role: str | None = None) -> dict[str, Any]:
     """Return the fields of `manifest.DEPENDENCIES`. Errors are not raised, but recorded in ``unreadable``.
 
     Args:

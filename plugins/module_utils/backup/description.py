@@ -6,16 +6,16 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
 
 from ..base.errors import FileError, SnapshotError
 from ..base.files import explain
+from ..snapshot.chosen import ChosenSnapshot, describe_content
 from ..snapshot.manifest import read_manifest, verify
 from ..snapshot.names import format_taken_at
 from .catalog import get_time
 
 
-def describe(path: Path) -> dict[str, Any]:
+def describe(path: Path) -> ChosenSnapshot:
     """Verify a file. Raises FileError if it does not exist or cannot be read."""
     try:
         info = verify(path)
@@ -23,7 +23,6 @@ def describe(path: Path) -> dict[str, Any]:
         return {"path": str(path), "verified": False, "problem": str(error)}
     except OSError as error:
         raise FileError(f"Cannot read the snapshot {path}: {explain(error)}. Check the path and its owner.") from error
-    facts = info.to_dict()
     manifest = read_manifest(path)
     return {
         "path": str(path),
@@ -31,5 +30,5 @@ def describe(path: Path) -> dict[str, Any]:
         "problem": None,
         "taken_at": format_taken_at(get_time(manifest, info.written_at)),
         "manifest": manifest,
-        **{name: facts[name] for name in ("index", "term", "size", "state_size", "sha256", "key_counts", "passport")},
+        **describe_content(info),
     }

@@ -10,13 +10,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
-from typing import Any
 
 from ..base.errors import FileError, SnapshotCorruptError, SnapshotError, VaultConfigError
 from ..base.files import explain, new_file
 from ..base.paths import make_directory
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
-from ..snapshot.manifest import Origin, remove_stale_manifest, write_manifest
+from ..snapshot.manifest import Manifest, Origin, remove_stale_manifest, write_manifest
 from ..vault.audit import read_declared_devices
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name
@@ -44,7 +43,7 @@ class SnapshotFile:
 
     path: Path
     info: SnapshotInfo
-    manifest: dict[str, Any]
+    manifest: Manifest
     taken_at: datetime
     duration: float
     reused: bool

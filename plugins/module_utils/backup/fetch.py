@@ -11,12 +11,13 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from pathlib import Path
-from typing import IO, Any
+from typing import IO
 
 from ..base.errors import FileError, RefusedError, SnapshotError, StoreError
 from ..base.files import explain, new_file, write_json
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
-from ..snapshot.manifest import check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
+from ..snapshot.chosen import ChosenSnapshot, RestoreTest, describe_content
+from ..snapshot.manifest import Manifest, check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
 from ..snapshot.names import SUFFIX, UNKNOWN_TIME, format_taken_at, taken_at
 from ..stores.base import Store, StoredSnapshot, is_valid_name, limit_size
 from ..stores.filesystem import FilesystemStore
@@ -114,19 +115,18 @@ class FetchResult:
 
     copy: Copy
     path: Path
-    manifest: dict[str, Any] | None
+    manifest: Manifest | None
     info: SnapshotInfo | None = None
     changed: bool = True
     rejected: list[dict[str, str]] = field(default_factory=list)
     unreachable: list[dict[str, str]] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     rekey: str | None = None
-    restore_test: dict[str, Any] | None = None
+    restore_test: RestoreTest | None = None
 
-    def to_dict(self) -> dict[str, Any]:
+    def to_dict(self) -> ChosenSnapshot:
         """Return the result of the module."""
-        facts = self.info.to_dict() if self.info else {}
-        return {
+        result: ChosenSnapshot = {
             "changed": self.changed,
             "path": str(self.path),
             "name": self.copy.entry.name,
@@ -134,14 +134,14 @@ class FetchResult:
             "taken_at": format_taken_at(self.copy.entry.taken_at),
             "verified": self.info is not None,
             "manifest": self.manifest,
-            "passport": (facts or self.manifest or {}).get("passport"),
+            "passport": (self.manifest or {}).get("passport"),
             "rekey": self.rekey,
             "restore_test": self.restore_test,
             "store_clock_offset": getattr(self.copy.store, "clock_offset", None),
             "rejected": self.rejected,
             "unreachable_stores": self.unreachable,
-            **{name: facts[name] for name in ("size", "state_size", "sha256", "index", "term", "key_counts") if facts},
         }
+        return {**result, **describe_content(self.info)} if self.info else result
 
 
 def fetch(
@@ -172,7 +172,7 @@ def fetch(
     """
     copies, unreachable = list_copies(stores, name if name.endswith(SUFFIX) else None)
 
-    def load_copy(copy: Copy, manifest: dict[str, Any] | None) -> FetchResult:
+    def load_copy(copy: Copy, manifest: Manifest | None) -> FetchResult:
         # In check mode, the directory may not exist yet.
         is_directory = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
         fetched = FetchResult(copy, dest / copy.entry.name if is_directory else dest, manifest, unreachable=unreachable)
@@ -219,7 +219,7 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
     else:
         copies = [Copy(store, StoredSnapshot(path.name, taken_at(path.name), status.st_size, False))]
 
-    def load_copy(copy: Copy, manifest: dict[str, Any] | None) -> FetchResult:
+    def load_copy(copy: Copy, manifest: Manifest | None) -> FetchResult:
         file = path / copy.entry.name if is_directory else path
         if not is_directory:
             manifest = flag_if_misdated(copy.entry, read_manifest(file))
@@ -271,7 +271,7 @@ def _set_time(fetched: FetchResult) -> None:
 
 def _find_first_usable(
     chosen: Sequence[Copy],
-    load_copy: Callable[[Copy, dict[str, Any] | None], FetchResult],
+    load_copy: Callable[[Copy, Manifest | None], FetchResult],
     candidates: int,
     *,
     by_name: bool,
@@ -375,13 +375,13 @@ def _get_copy_warnings(fetched: FetchResult, *, expects_manifest: bool) -> list[
     return []
 
 
-def _check_index(manifest: dict[str, Any] | None, info: SnapshotInfo) -> None:
+def _check_index(manifest: Manifest | None, info: SnapshotInfo) -> None:
     """Reject a manifest that claims another Raft index, because the choice of a snapshot relies on that index."""
     if manifest is not None and manifest.get("index") not in (None, info.index):
         raise _RejectedError(f"its Raft index is {info.index}, but its manifest has {manifest['index']}")
 
 
-def _check_manifest(manifest: dict[str, Any] | None, info: SnapshotInfo) -> None:
+def _check_manifest(manifest: Manifest | None, info: SnapshotInfo) -> None:
     if manifest is not None and manifest.get("sha256") != info.sha256:
         raise _RejectedError(
             f"it is a valid snapshot, but its manifest describes a different snapshot (sha256 {info.sha256}, "
@@ -422,7 +422,7 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
             ) from error
 
 
-def _download(copy: Copy, path: Path, manifest: dict[str, Any] | None) -> SnapshotInfo:
+def _download(copy: Copy, path: Path, manifest: Manifest | None) -> SnapshotInfo:
     try:
         with new_file(path) as file:
             info = _receive(copy, path, file)

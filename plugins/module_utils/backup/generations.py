@@ -8,12 +8,12 @@ A *key generation* lasts until the next rekey or change of the seal key.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Sequence
 
 from ..base.errors import FileError
 from ..base.times import format_time
 from ..net.deadline import start_in_thread
+from ..snapshot.manifest import Manifest
 from ..snapshot.passport import get_passport
 from ..stores.base import StoredSnapshot
 from .catalog import Copy
@@ -65,7 +65,7 @@ def describe_previous(snapshots: Sequence[StoredSnapshot], store: str) -> str:
     )
 
 
-def describe_later_rekey(chosen: Copy, manifest: Mapping[str, Any], copies: Iterable[Copy]) -> str | None:
+def describe_later_rekey(chosen: Copy, manifest: Manifest, copies: Iterable[Copy]) -> str | None:
     """Return a warning if a later snapshot of the cluster needs different keys than the chosen snapshot, or None."""
     own = _get_generation(manifest)
     newer = [copy for copy in copies if own and copy.entry.taken_at > chosen.entry.taken_at]
@@ -81,6 +81,6 @@ def describe_later_rekey(chosen: Copy, manifest: Mapping[str, Any], copies: Iter
     )
 
 
-def _get_generation(manifest: Mapping[str, Any]) -> str:
+def _get_generation(manifest: Manifest) -> str:
     # Ignore escrow snapshots: the seal migration gives each of them its own generation, which would look like a rekey.
     return "" if manifest.get("escrow_of") else str(get_passport(manifest)["key_generation"])

@@ -21,7 +21,7 @@ from ..base import textfile
 from ..base.errors import CustodesError, FileError, NewerFormatError, SnapshotError, StoreError, VaultConfigError
 from ..base.run_lock import BusyError, locked
 from ..snapshot.archive import SnapshotInfo
-from ..snapshot.manifest import Origin, build_manifest
+from ..snapshot.manifest import Manifest, Origin, build_manifest
 from ..vault import auth
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
@@ -37,7 +37,7 @@ from .take import Upload
 
 
 def get_flag_reason(
-    info: SnapshotInfo, origin: Origin, last_manifest: Mapping[str, Any] | None, max_key_loss_percent: float
+    info: SnapshotInfo, origin: Origin, last_manifest: Manifest | None, max_key_loss_percent: float
 ) -> str | None:
     """Compare a snapshot with the last valid one. Return the reason to flag the new snapshot, or None.
 
@@ -85,7 +85,7 @@ class Report:
     problem: str | None = None
     warnings: list[str] = field(default_factory=list)
     duration: float = 0.0
-    snapshot: dict[str, Any] | None = None
+    snapshot: Manifest | None = None
     destinations: list[dict[str, Any]] = field(default_factory=list)
     skipped: str | None = None
     error_type: str = SnapshotError.__name__
@@ -172,7 +172,7 @@ class _Run:
         self.client = client
         self.state = State()
         self.state_error: NewerFormatError | None = None
-        self.healthy_manifest: dict[str, Any] | None = None
+        self.healthy_manifest: Manifest | None = None
         self.uploads = [Upload(destination) for destination in settings.destinations]
 
     def load_state(self) -> None:
@@ -264,7 +264,7 @@ class _Run:
 
     def _build_manifest(
         self, leader: VaultClient, origin: Origin, name: str, info: SnapshotInfo, taken_at: datetime
-    ) -> dict[str, Any]:
+    ) -> Manifest:
         # Send these requests after the download, so that they cannot use up the download's rate limit quota.
         dependencies = read_dependencies(Survey(leader), info.passport, self.settings.recovery_role)
         # Do not warn about unreadable mounts, because a recovery can list them itself. Do not warn about unreadable
@@ -332,7 +332,7 @@ class _Run:
         """Return the reason to flag a snapshot, compared with the last healthy snapshot that this host took."""
         return get_flag_reason(info, origin, self.state.last_good, self.settings.max_key_loss_percent)
 
-    def _find_last_valid_manifest(self) -> dict[str, Any] | None:
+    def _find_last_valid_manifest(self) -> Manifest | None:
         """Return the newest valid manifest found in any destination or in the local state file."""
         candidates = (*(upload.last_good for upload in self.uploads), self.state.last_good)
         # If this host's snapshot is flagged, the store may be right. The next snapshot must then be flagged too.
@@ -407,7 +407,7 @@ def _write_metrics(report: Report, state: State, uploads: list[Upload], path: Pa
         report.warnings.append(f"Cannot write the metrics of this run: {error}")
 
 
-def _parse_taken_at(manifest: Mapping[str, Any] | None) -> datetime:
+def _parse_taken_at(manifest: Manifest | None) -> datetime:
     try:
         timestamp = datetime.fromisoformat(str((manifest or {}).get("taken_at")))
     except ValueError:

@@ -37,6 +37,7 @@ def describe_run(
 ) -> str:
     """Return the content of the metrics file after a run that took `duration` seconds. See `render`."""
     last_manifest = state.last_snapshot or {}
+    counts = last_manifest.get("key_counts")
     values = {
         "last_success_timestamp_seconds": state.last_success,
         "last_run_timestamp_seconds": ended.timestamp(),
@@ -45,7 +46,7 @@ def describe_run(
         "index": last_manifest.get("index"),
         "product": last_manifest.get("product"),
         "version": last_manifest.get("vault_version"),
-        "keys": sum(last_manifest["key_counts"].values()) if last_manifest else None,
+        "keys": None if counts is None else sum(counts.values()),
     }
     by_destination: list[tuple[str, Mapping[str, Any]]] = []
     for upload in uploads:

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
-from typing import Any
 
 from ..base.errors import FileError, NewerFormatError
+from ..snapshot.manifest import Manifest
 from ..snapshot.names import UNKNOWN_TIME
 from ..stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, get_restore_test_name
 from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, affects_one_item, get_time, may_affect_one_item
@@ -62,7 +62,7 @@ def select_expired(
 
     failures: set[StoredSnapshot] = set()
 
-    def is_own(entry: StoredSnapshot, manifest: dict[str, Any] | None) -> bool:
+    def is_own(entry: StoredSnapshot, manifest: Manifest | None) -> bool:
         recorded = (manifest or {}).get("cluster_id")
         return recorded == cluster_id if recorded else entry.name in own_names
 

@@ -5,11 +5,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, Optional
+from typing import Optional
 
 from ..base.errors import CustodesError, NewerFormatError
 from ..base.untrusted import sanitize
+from ..snapshot.chosen import RestoreTest
+from ..snapshot.manifest import Manifest
 from ..stores.base import Store, StoredSnapshot, get_restore_test_name
 
 PASSED, FAILED, DAMAGED = "passed", "failed", "damaged"
@@ -18,9 +19,7 @@ RESULTS = (PASSED, FAILED, DAMAGED)
 SCHEMA = {"result": str, "tested_at": str, "seconds": int, "problem": str, "sha256": str}
 
 
-def read_restore_test(
-    store: Store, entry: StoredSnapshot, manifest: Mapping[str, Any] | None
-) -> Optional[dict[str, Any]]:
+def read_restore_test(store: Store, entry: StoredSnapshot, manifest: Manifest | None) -> Optional[RestoreTest]:
     """Return the fields of SCHEMA, or None if there is no readable result for this content.
 
     The result is ``unknown`` if a later release wrote it.
@@ -28,16 +27,16 @@ def read_restore_test(
     if entry.has_restore_test and manifest:
         # A result that cannot be read must not keep a snapshot from being used.
         try:
-            result: dict[str, Any] = sanitize(store.read_manifest(get_restore_test_name(entry.name)), SCHEMA)
+            result: RestoreTest = sanitize(store.read_manifest(get_restore_test_name(entry.name)), SCHEMA)
             return result if result["result"] in RESULTS and result["sha256"] == manifest.get("sha256") else None
         except NewerFormatError as error:
-            return {**sanitize({}, SCHEMA), "result": "unknown", "problem": str(error)}
+            return {"result": "unknown", "tested_at": "", "seconds": 0, "problem": str(error), "sha256": ""}
         except CustodesError:
             return None
     return None
 
 
-def describe_damage(result: Mapping[str, Any] | None) -> str:
+def describe_damage(result: RestoreTest | None) -> str:
     """Return the reason to pass over a snapshot, or ""."""
     if result and result["result"] == DAMAGED:
         return f"its restore test at {result['tested_at']} found damaged content, so it is used only by name"

@@ -8,14 +8,14 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, field
 from datetime import datetime
 from pathlib import Path
-from typing import Any
 
 from ..base.errors import FileError
 from ..base.files import read_own_json, write_json
 from ..base.formats import check_format
 from ..base.untrusted import DataError, check_types
-from ..snapshot.manifest import check_fields
+from ..snapshot.manifest import Manifest, check_fields
 from ..snapshot.names import time_in_name
+from ..snapshot.passport import get_passport
 
 STATE = "state.json"
 FORMAT = 1
@@ -40,17 +40,17 @@ class State:
     last_success: float | None = None
     last_run: float | None = None
     runs_since_read_back: int = 0
-    last_good: dict[str, Any] | None = None
-    last_snapshot: dict[str, Any] | None = None
+    last_good: Manifest | None = None
+    last_snapshot: Manifest | None = None
     own_snapshots: dict[str, list[str]] = field(default_factory=dict)
     own_generations: dict[str, dict[str, str]] = field(default_factory=dict)
 
-    def remember(self, label: str, manifest: dict[str, Any]) -> None:
+    def remember(self, label: str, manifest: Manifest) -> None:
         """Add a snapshot that this host stored. Keep names that are not listed, because a listing may be incomplete."""
-        names = self.own_snapshots.get(label, ())
-        self.own_snapshots[label] = [*names, manifest["name"]][-MAX_OWN_SNAPSHOTS:]
+        added = str(manifest["name"])
+        self.own_snapshots[label] = [*self.own_snapshots.get(label, ()), added][-MAX_OWN_SNAPSHOTS:]
         own_names = set(self.own_snapshots[label])
-        newest = {**self.own_generations.get(label, {}), manifest["passport"]["key_generation"]: manifest["name"]}
+        newest = {**self.own_generations.get(label, {}), get_passport(manifest)["key_generation"]: added}
         self.own_generations[label] = {key: name for key, name in newest.items() if key and name in own_names}
 
     def is_due(self, label: str, interval: float, now: datetime) -> bool:

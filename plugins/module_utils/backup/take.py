@@ -23,8 +23,9 @@ from typing import Any
 from ..base.errors import FileError, ManifestError, RefusedError, SnapshotCorruptError, SnapshotError, StoreError
 from ..net.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
-from ..snapshot.manifest import Origin
+from ..snapshot.manifest import Manifest, Origin
 from ..snapshot.names import cluster_in_name
+from ..snapshot.passport import get_passport
 from ..stores.base import Store, StoredSnapshot
 from ..stores.encrypted import EncryptedStore
 from ..vault.client import VaultClient
@@ -148,11 +149,11 @@ class Upload:
         self.prune_problem: str | None = None
         self.previous_generations: list[list[StoredSnapshot]] = []
         self.entries: list[StoredSnapshot] = []
-        self.last_good: dict[str, Any] | None = None
+        self.last_good: Manifest | None = None
         self.has_lost_manifests = False
         self.unexpected_error: Exception | None = None
         self._queue: queue.Queue[bytes | None] = queue.Queue(MAX_QUEUED_CHUNKS)
-        self._manifest: dict[str, Any] = {}
+        self._manifest: Manifest = {}
         self._read_back = False
         self._cancelled = False
         self._wait_seconds = OPTIONAL_WAIT_SECONDS
@@ -242,7 +243,7 @@ class Upload:
             self.problem = f"Cannot store the snapshot: {self.label} is too slow. Check the store and the network."
             self.cancel()
 
-    def commit(self, manifest: dict[str, Any]) -> None:
+    def commit(self, manifest: Manifest) -> None:
         """Finish a valid snapshot: the thread commits it, verifies the copy, and writes this manifest."""
         self._manifest = manifest
         self.put(None)
@@ -298,7 +299,7 @@ class Upload:
 
     def report_generations(self) -> None:
         """Warn about retained snapshots that need previous key shares or a previous seal key."""
-        current = self._manifest["passport"]["key_generation"]
+        current = get_passport(self._manifest)["key_generation"]
         generations = read_generations(
             self._list_copies()[:MAX_REPORTED] if current else (), self._manifest["cluster_id"]
         )
@@ -311,7 +312,7 @@ class Upload:
 
     def _warn_orphans(self, now: datetime, max_age_days: float, expired: Collection[StoredSnapshot]) -> None:
         """Report the old files that a failed backup may have left. Another program can use the same names."""
-        cluster = cluster_in_name(self._manifest.get("name", ""))
+        cluster = cluster_in_name(self._manifest.get("name") or "")
         orphans = [
             entry.name
             for entry in self.entries
@@ -343,7 +344,7 @@ class Upload:
                 for chunk in iter(self._next_chunk, None):
                     writer.write(chunk)
             self.verification_method = verify_new_copy(
-                self.store, name, self._manifest["sha256"], self._read_back, self.warnings.append
+                self.store, name, str(self._manifest["sha256"]), self._read_back, self.warnings.append
             )
             self.store.write_manifest(name, self._manifest)
             if self.has_lost_manifests:
@@ -375,13 +376,12 @@ class VerifiedSnapshot:
     """A snapshot that was verified during the download. Each Upload holds the result for one destination."""
 
     info: SnapshotInfo
-    manifest: dict[str, Any]
+    manifest: Manifest
 
     @property
     def flagged(self) -> str | None:
         """Reason why the snapshot is flagged, or None if it is not."""
-        reason: str | None = self.manifest["flagged"]
-        return reason
+        return self.manifest["flagged"]
 
 
 def store_snapshot(
@@ -390,7 +390,7 @@ def store_snapshot(
     uploads: Sequence[Upload],
     taken_at: datetime,
     first_byte_timeout: float,
-    describe: Callable[[str, SnapshotInfo, datetime], dict[str, Any]],
+    describe: Callable[[str, SnapshotInfo, datetime], Manifest],
     read_back: bool,
 ) -> VerifiedSnapshot:
     """Store a snapshot in every destination that has not failed yet.

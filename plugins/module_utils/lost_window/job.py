@@ -23,7 +23,7 @@ from ..base.formats import check_format
 from ..base.text import escape_line
 from ..base.untrusted import DataError, check_types
 from ..recovery.formats import read_record
-from ..snapshot.manifest import known_dependencies, taken_by
+from ..snapshot.manifest import Manifest, known_dependencies, taken_by
 from ..vault.client import VaultClient
 from . import access, summary
 from .changes import Timeline, Trust, write_changes
@@ -106,7 +106,8 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
             f"{recovery['file']} is the record of the cluster {expected}, but {client.connection.url} is the cluster "
             f"{cluster.identity['id']}. Nothing was changed. Check the address and the record."
         )
-    dependencies = known_dependencies((recovery.get("snapshot") or {}).get("manifest") or {})
+    manifest: Manifest = (recovery.get("snapshot") or {}).get("manifest") or Manifest()
+    dependencies = known_dependencies(manifest)
     cluster.load({device["path"]: device["marker_hash"] for device in dependencies["audit_devices"]})
     protected = [*options["protect"], *filter(None, dependencies["recovery_login"]["role"].split("/")[-1:])]
 

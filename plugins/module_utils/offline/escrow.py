@@ -20,8 +20,10 @@ from ..base.errors import CustodesError, EscrowError, FileError, SnapshotError
 from ..base.files import new_file
 from ..base.service_paths import is_exposed
 from ..snapshot.archive import verify_file
-from ..snapshot.manifest import Origin, check_fields, known_dependencies, known_seal_type
+from ..snapshot.chosen import ChosenSnapshot
+from ..snapshot.manifest import Manifest, Origin, check_fields, known_dependencies, known_seal_type
 from ..snapshot.names import time_in_name
+from ..snapshot.passport import get_passport
 from ..stores.base import Store
 from ..vault.config_changes import read_stanzas
 from ..vault.products import OPENBAO
@@ -112,7 +114,7 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
             f"{request.source} has the SHA-256 {source['sha256']}, not {request.sha256}. Nothing was started. Find out "
             "who replaced the file."
         )
-    seal_type = source["passport"]["seal_type"] or known_seal_type(source["manifest"] or {})
+    seal_type = get_passport(source)["seal_type"] or known_seal_type(source["manifest"] or {})
     if seal_type == "shamir":
         raise EscrowError(
             f"{request.source} needs no escrow snapshot: its cluster uses a Shamir seal, so the unseal keys work "
@@ -132,7 +134,7 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
     result["stores"] = [store.label for store in request.stores]
     missing: list[Store] = []
     failures: list[CustodesError] = []
-    verified: set[tuple[str, Optional[int]]] = set()
+    verified: set[tuple[Optional[str], Optional[int]]] = set()
     for store in request.stores:
         with _collect_failure(store, failures):
             manifest = _find_existing(store, source["sha256"])
@@ -166,7 +168,7 @@ def _collect_failure(store: Store, failures: list[CustodesError]) -> Iterator[No
         failures.append(error)
 
 
-def _check_audit_stanzas(source: Mapping[str, Any], extra_config: str) -> None:
+def _check_audit_stanzas(source: ChosenSnapshot, extra_config: str) -> None:
     """Raise EscrowError if the ephemeral OpenBao node would remove audit devices from the copy."""
     manifest, stanzas = source["manifest"] or {}, read_stanzas(extra_config)
     expected = manifest.get("audit_stanzas")
@@ -181,7 +183,7 @@ def _check_audit_stanzas(source: Mapping[str, Any], extra_config: str) -> None:
         )
 
 
-def _check_audit_paths(source: Mapping[str, Any], extra_config: str) -> None:
+def _check_audit_paths(source: ChosenSnapshot, extra_config: str) -> None:
     """Raise EscrowError if another user can redirect an audit log, which the ephemeral node opens by name."""
     devices = known_dependencies(source["manifest"] or {})["audit_devices"] or ()
     for device in (*devices, *read_stanzas(extra_config).values()):
@@ -197,7 +199,7 @@ def _check_audit_paths(source: Mapping[str, Any], extra_config: str) -> None:
 def _create(
     request: Request,
     environ: Mapping[str, str],
-    source: Mapping[str, Any],
+    source: ChosenSnapshot,
     stores: Sequence[Store],
     failures: list[CustodesError],
 ) -> dict[str, Any]:
@@ -219,7 +221,7 @@ def _create(
             secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
         with steps.step("Store the escrow snapshot and verify every copy"):
             # The name and taken_at come from the source snapshot, because the escrow snapshot has no newer data.
-            recorded = datetime.fromisoformat(source["taken_at"]).astimezone(timezone.utc)
+            recorded = datetime.fromisoformat(str(source["taken_at"])).astimezone(timezone.utc)
             taken_at = min(recorded, time_in_name(request.source.name) or recorded) if source["manifest"] else recorded
             manifest = {
                 **manifest,
@@ -227,9 +229,9 @@ def _create(
                 "name": file_name(Origin(f"{manifest['cluster_name'] or 'vault'}-escrow"), taken_at),
                 "taken_at": taken_at.isoformat(timespec="seconds"),
                 "node": None,
-                "escrow_of": {name: source[name] for name in ("sha256", "index")},
+                "escrow_of": {"sha256": source["sha256"], "index": source["index"]},
             }
-            check_fields(manifest, manifest["name"])
+            check_fields(manifest, str(manifest["name"]))
             for store in stores:
                 with _collect_failure(store, failures):
                     for warning in _store(escrow_file, store, manifest):
@@ -238,10 +240,10 @@ def _create(
 
 
 def _verify_existing(
-    request: Request, environ: Mapping[str, str], store: Store, manifest: Mapping[str, Any], source_index: int
+    request: Request, environ: Mapping[str, str], store: Store, manifest: Manifest, source_index: int
 ) -> dict[str, Any]:
     """Verify an existing escrow snapshot in full, because its manifest alone is not proof. Raise EscrowError."""
-    steps, name = Steps(), manifest["name"]
+    steps, name = Steps(), str(manifest["name"])
     with temporary_directory(request.work_directory) as directory:
         copy = directory / "escrow.snap"
         with store.reader(name) as chunks, new_file(copy, sync=False) as file:
@@ -265,7 +267,7 @@ def _verify_existing(
     return {"canaries": secrets, "steps": steps.completed}
 
 
-def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> list[str]:
+def _store(escrow_file: Path, store: Store, manifest: Manifest) -> list[str]:
     """Write the escrow snapshot to the store, read it back, and only then write its manifest. Return warnings."""
     name = str(manifest["name"])
     if any(entry.name == name and not entry.has_manifest for entry in store.list_snapshots()):
@@ -274,16 +276,16 @@ def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> list
     with escrow_file.open("rb") as file, store.writer(name) as writer:
         while chunk := file.read(CHUNK):
             writer.write(chunk)
-    verify_copy(store, name, manifest["sha256"], read_back=True)
+    verify_copy(store, name, str(manifest["sha256"]), read_back=True)
     warnings = store.check_protection(name)
     store.write_manifest(name, manifest)
     return warnings
 
 
-def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
+def _find_existing(store: Store, sha256: str) -> Optional[Manifest]:
     """Return the manifest of an intact escrow snapshot whose source snapshot has this SHA-256, or None."""
 
-    def escrow_manifest(copy: Copy) -> Optional[dict[str, Any]]:
+    def escrow_manifest(copy: Copy) -> Optional[Manifest]:
         try:
             manifest = (copy.manifest() if copy.entry.has_manifest else None) or {}
         except FileError as error:
@@ -311,7 +313,7 @@ def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
                 f"{manifest['flagged']}. Find out who changed its manifest, move both files aside, and run this again."
             )
         try:
-            verify_copy(store, manifest["name"], manifest["sha256"], read_back=True)
+            verify_copy(store, str(manifest["name"]), str(manifest["sha256"]), read_back=True)
         except FileError as error:
             raise FileError(
                 f"Cannot verify the existing escrow snapshot {manifest['name']} in {store.label}: {error} If the store "

@@ -20,6 +20,7 @@ from ..backup.download import take_snapshot
 from ..base.errors import EscrowError
 from ..recovery.restore import restore
 from ..snapshot.archive import SnapshotInfo
+from ..snapshot.manifest import Manifest
 from ..vault import operator
 from ..vault.client import VaultClient
 from ..vault.generate_root import generate_root
@@ -61,7 +62,7 @@ def migrate(
     timeout: float,
     steps: Steps,
     sha256: str | None = None,
-) -> tuple[SnapshotInfo, dict[str, Any]]:
+) -> tuple[SnapshotInfo, Manifest]:
     """Restore `source` on the node, migrate the seal to Shamir, and write a new snapshot to `dest`.
 
     Args:

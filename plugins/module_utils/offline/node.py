@@ -28,6 +28,7 @@ from ..base.errors import ContentError, CustodesError, RestoredNodeError, VaultA
 from ..base.paths import open_file, open_for_reading, remove_file
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import known_dependencies, known_product
+from ..snapshot.passport import Passport
 from ..stores.base import Store
 from ..vault import auth, operator
 from ..vault.client import VaultClient
@@ -157,7 +158,7 @@ class _Node:
             raise
         return connection
 
-    def start(self, stack: ExitStack, binary: str, passport: Mapping[str, Any], environ: Mapping[str, str]) -> None:
+    def start(self, stack: ExitStack, binary: str, passport: Passport, environ: Mapping[str, str]) -> None:
         options, seal_type = self._options, passport["seal_type"]
         configs = {"node.json": json.dumps(self._build_config(seal_type)).encode()}
         configs.update({"extra.hcl": options.extra_config.encode()} if options.extra_config else {})

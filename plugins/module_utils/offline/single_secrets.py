@@ -134,7 +134,8 @@ def _now() -> str:
 
 def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_cluster: bool) -> dict[str, Any]:
     """Compare, write the file COMPARISON, and return the module's result. Raises CustodesError."""
-    cluster, facts = job.identify()["cluster"], {}
+    cluster = job.identify()["cluster"]
+    facts: dict[str, object] = {}
 
     def check(snapshot: FetchResult) -> None:
         facts.update({key: snapshot.to_dict()[key] for key in ("name", "store", "taken_at", "sha256", "rejected")})

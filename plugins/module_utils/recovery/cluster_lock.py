@@ -128,7 +128,7 @@ def _refuse_if_locked(
     unread = ""
     for name in store.list_locks():
         try:
-            other = store.read_manifest(name) or {}
+            other: Mapping[str, Any] = store.read_manifest(name) or {}
         except FileError as error:
             unread = unread or escape_line(error)
             continue

@@ -9,6 +9,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import known_dependencies
 from ..vault.server_log import ADVICE
 from .report import RUNBOOK
@@ -22,7 +23,7 @@ POSSIBLE_CAUSES = (
 _REFUSED_LOGIN = re.compile(r"Login with auth_method|the token is not valid|permission denied \(HTTP 403")
 
 
-def explain_failure(problem: str, snapshot: Mapping[str, Any] | None, logs: Sequence[Mapping[str, Any]]) -> str:
+def explain_failure(problem: str, snapshot: ChosenSnapshot | None, logs: Sequence[Mapping[str, Any]]) -> str:
     """Return the problem with its cause, if that is known.
 
     Args:

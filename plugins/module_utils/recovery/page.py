@@ -15,6 +15,7 @@ from typing import Any
 from ..base import charts
 from ..base.charts import Bar, duration
 from ..base.page import Page, svg_markup
+from ..snapshot.manifest import Manifest
 from .report import RECOVERED, list_other_safety_snapshots, step_detail, verdict
 
 REDUNDANCY_STEP = "Tolerates the loss of a node"
@@ -35,7 +36,7 @@ def html(record: Record, directory: str) -> str:
         record: the record, as returned by `report.build_record`.
         directory: directory of the recovery. The next run needs it.
     """
-    manifest = record["snapshot"]["manifest"] or {}
+    manifest: Manifest = record["snapshot"]["manifest"] or Manifest()
     dynamic = [secret for secret in record["secrets"] if _is_dynamic(record, secret)]
     cluster = manifest.get("cluster_name") or "an unnamed cluster"
     warnings = _collect_warnings(record, manifest)
@@ -110,7 +111,7 @@ def _describe_snapshot_age(record: Record) -> str:
     return f"The age of the snapshot is {rpo_verdict if rpo_verdict.startswith('not known') else 'not known'}."
 
 
-def _collect_warnings(record: Record, manifest: Mapping[str, Any]) -> list[str]:
+def _collect_warnings(record: Record, manifest: Manifest) -> list[str]:
     messages = list(record["required_actions"])
     if record["rto_met"] is False:
         messages.append("The recovery time objective was missed.")
@@ -174,7 +175,7 @@ def _format_rejection(rejected: Record) -> str:
     return f"{rejected['path']}: {rejected['problem']}"
 
 
-def _build_snapshot_rows(record: Record, manifest: Mapping[str, Any]) -> list[tuple[str, str]]:
+def _build_snapshot_rows(record: Record, manifest: Manifest) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
     if not snapshot["path"]:
         return []

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from datetime import datetime
 from typing import Any
 
+from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.passport import get_passport
 from .origin import NOT_CHECKED
 from .preflight import Plan, PlanInputs
@@ -58,7 +59,7 @@ def describe_recovered(record: Mapping[str, Any], now: datetime) -> list[str]:
     return [message]
 
 
-def _describe_snapshot(snapshot: Mapping[str, Any], now: datetime) -> Iterator[str]:
+def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]:
     cluster = (snapshot.get("manifest") or {}).get("cluster_name") or "unknown"
     location = f"{snapshot['store']}/{snapshot['name']}" if snapshot.get("store") else snapshot.get("path")
     yield f"Snapshot: {location} (cluster {cluster})"

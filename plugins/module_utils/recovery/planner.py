@@ -17,6 +17,7 @@ from ..base.files import explain, read_json, read_regular
 from ..base.paths import rename
 from ..base.text import escape_line
 from ..base.untrusted import MAX_BYTES
+from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.passport import get_passport
 from ..vault.client import VaultClient
 from ..vault.cluster import read_settled_cluster
@@ -34,7 +35,7 @@ from .report import RECOVERED
 def plan_recovery(
     clients: Sequence[VaultClient],
     directory: Path,
-    snapshot: Mapping[str, Any],
+    snapshot: ChosenSnapshot,
     confirm: str,
     free_bytes: Mapping[str, int],
     settle_timeout: float,
@@ -137,7 +138,7 @@ def plan_recovery(
     }
 
 
-def _find_recent_record(directory: Path, snapshot: Mapping[str, Any], now: datetime) -> dict[str, Any]:
+def _find_recent_record(directory: Path, snapshot: ChosenSnapshot, now: datetime) -> dict[str, Any]:
     """Return the record of the last restore if it was recent, succeeded and used this snapshot, or an empty dict."""
     sha256 = snapshot.get("sha256") or (snapshot.get("manifest") or {}).get("sha256")
     # A damaged record, or one of a later release, must not prevent a recovery.

@@ -11,6 +11,7 @@ from typing import Any
 
 from ..base.errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
 from ..base.times import parse_time
+from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import known_dependencies
 from ..snapshot.passport import get_passport, is_root_lease_path, secret_leases
 from ..vault.failures import NO_BACKEND
@@ -39,7 +40,7 @@ class Postcheck:
             present).
     """
 
-    def __init__(self, survey: Survey, snapshot: Mapping[str, Any]) -> None:
+    def __init__(self, survey: Survey, snapshot: ChosenSnapshot) -> None:
         self._survey, self._snapshot, self._passport = survey, snapshot, get_passport(snapshot)
         self.problems: list[str] = []
         self.unchecked: list[str] = []

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import known_product, known_seal_type
 from ..snapshot.passport import get_passport
 from ..vault import generate_root
@@ -67,7 +68,7 @@ class PlanInputs:
     """
 
     nodes: Sequence[Mapping[str, Any]]
-    snapshot: Mapping[str, Any]
+    snapshot: ChosenSnapshot
     temporary_token_valid: bool | None = None
     has_init_file: bool = False
     init_file_empty: bool = False

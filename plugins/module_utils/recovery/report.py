@@ -14,6 +14,7 @@ from typing import Any
 from ..base.renamed import STEP_DETAILS, with_earlier_keys
 from ..base.text import escape_line, escape_markdown, markdown_row
 from ..base.user import user_name
+from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import known_product
 from ..vault.products import VAULT, name_product
 from .formats import RECORD_FORMAT
@@ -55,14 +56,15 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
     data = journal.data
     started = datetime.fromisoformat(data["started_at"])
     # Use the restored snapshot, or the selected snapshot if the restore has not run yet.
-    snapshot = data.get("snapshot") or data.get("chosen") or {}
+    snapshot: ChosenSnapshot = data.get("snapshot") or data.get("chosen") or ChosenSnapshot()
     recovered = run_result.status == RECOVERED
     # Ignore readable_at if the recovery failed. It can be set even then: the static canaries were read, and a later run
     # or a dynamic canary failed afterward.
     readable = data.get("readable_at") if recovered else None
     rto = (datetime.fromisoformat(readable) - started).total_seconds() if readable else None
     late = (now - started).total_seconds() > run_result.objective
-    rpo = (started - datetime.fromisoformat(snapshot["taken_at"])).total_seconds() if snapshot.get("taken_at") else None
+    taken_at = snapshot.get("taken_at")
+    rpo = (started - datetime.fromisoformat(taken_at)).total_seconds() if taken_at else None
     rpo = None if rpo is not None and rpo < 0 else rpo
     rpo_objective = run_result.rpo_objective
     restored = recovered or journal.restore == "done"

@@ -9,7 +9,7 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
-from ..snapshot.manifest import known_product
+from ..snapshot.manifest import Manifest, known_product
 from ..vault.auth import METHODS
 from ..vault.products import COMPATIBLE_PRODUCTS, OPENBAO, VAULT, parse_version
 
@@ -42,7 +42,7 @@ class Check(NamedTuple):
     detail: str = ""
 
 
-def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product: bool, newest: Optional[str]) -> Check:
+def check_version(nodes: Nodes, manifest: Manifest, allow_other_product: bool, newest: Optional[str]) -> Check:
     """Check the product and its version. `allow_other_product` accepts a snapshot of the other product.
 
     `newest` is the highest version in the snapshot's passport. A node with a lower version is reported but not refused,

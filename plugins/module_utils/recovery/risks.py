@@ -11,9 +11,10 @@ from typing import Any, NamedTuple
 from ..base.text import escape_line, shorten_output
 from ..base.times import format_time, parse_time
 from ..base.untrusted import sanitize
+from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.key_check import shares_match
 from ..snapshot.manifest import known_dependencies
-from ..snapshot.passport import get_passport, secret_leases
+from ..snapshot.passport import Passport, get_passport, secret_leases
 from .report import RUNBOOK, duration
 
 STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock")
@@ -37,7 +38,7 @@ class Risk(NamedTuple):
     stops: bool = False
 
 
-def find_risks(snapshot: Mapping[str, Any], hosts: Hosts, clocks: Mapping[str, int], now: float) -> list[Risk]:
+def find_risks(snapshot: ChosenSnapshot, hosts: Hosts, clocks: Mapping[str, int], now: float) -> list[Risk]:
     """Return all risks of restoring the snapshot, except those of `check_key_shares`.
 
     Args:
@@ -58,7 +59,7 @@ def find_risks(snapshot: Mapping[str, Any], hosts: Hosts, clocks: Mapping[str, i
         *_check_leases(passport, dependencies["lease_expiry"], taken_at, node_time),
         *_check_static_roles(dependencies),
         *_check_access(passport, dependencies, node_time),
-        *([Risk("key_shares", snapshot["rekey"])] if snapshot.get("rekey") else []),
+        *([Risk("key_shares", rekey)] if (rekey := snapshot.get("rekey")) else []),
     ]
 
 
@@ -78,7 +79,7 @@ def summarize(risks: Sequence[Risk], accepted: Sequence[str]) -> dict[str, Any]:
     }
 
 
-def check_key_shares(snapshot: Mapping[str, Any], key_shares: Sequence[str]) -> Iterator[Risk]:
+def check_key_shares(snapshot: ChosenSnapshot, key_shares: Sequence[str]) -> Iterator[Risk]:
     """Yield a risk if the key shares cannot unseal a snapshot with a Shamir seal."""
     passport = get_passport(snapshot)
     matches = shares_match(key_shares, passport["key_check"]) if key_shares else None
@@ -88,13 +89,13 @@ def check_key_shares(snapshot: Mapping[str, Any], key_shares: Sequence[str]) -> 
         yield Risk("key_shares", f"The key shares do not unseal this snapshot. {explain_key_shares(snapshot)}", True)
 
 
-def describe_time(snapshot: Mapping[str, Any]) -> str:
+def describe_time(snapshot: ChosenSnapshot) -> str:
     """Return the time of a snapshot for a message, even if it is unknown."""
     taken_at = parse_time(snapshot.get("taken_at"))
     return format_time(taken_at) if taken_at else "the time of the snapshot"
 
 
-def explain_key_shares(snapshot: Mapping[str, Any]) -> str:
+def explain_key_shares(snapshot: ChosenSnapshot) -> str:
     """Return a message that explains which key shares a snapshot needs."""
     passport = get_passport(snapshot)
     return snapshot.get("rekey") or (
@@ -149,7 +150,7 @@ def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts:
         yield Risk("audit", offer, stops)
 
 
-def _check_plugins(passport: Mapping[str, Any], dependencies: Mapping[str, Any], hosts: Hosts) -> Iterator[Risk]:
+def _check_plugins(passport: Passport, dependencies: Mapping[str, Any], hosts: Hosts) -> Iterator[Risk]:
     if len(passport["plugins"]) > len(dependencies["plugins"]):
         yield Risk("plugins", f"Not checked: every node needs the external plugins {', '.join(passport['plugins'])}.")
     for index, plugin in enumerate(dependencies["plugins"]):
@@ -168,7 +169,7 @@ def _check_plugins(passport: Mapping[str, Any], dependencies: Mapping[str, Any],
             )
 
 
-def _check_seal_key(passport: Mapping[str, Any], hosts: Hosts) -> Iterator[Risk]:
+def _check_seal_key(passport: Passport, hosts: Hosts) -> Iterator[Risk]:
     key_id, is_static = passport["key_id"], passport["seal_type"] == "static"
     unchecked = []
     for host, result in hosts.items():
@@ -217,7 +218,7 @@ def _check_clocks(nodes: Mapping[str, int], hosts: Hosts, store: int | None, sna
         yield Risk("clock", f"The snapshot is dated {duration(snapshot)} in the future. Check the controller's clock.")
 
 
-def _check_leases(passport: Mapping[str, Any], expiry: Mapping[str, Any], taken_at: int, now: float) -> Iterator[Risk]:
+def _check_leases(passport: Passport, expiry: Mapping[str, Any], taken_at: int, now: float) -> Iterator[Risk]:
     leases = secret_leases(passport)
     estimates, any_expired = [], False
     for path, count in leases.items():
@@ -255,7 +256,7 @@ def _check_static_roles(dependencies: Mapping[str, Any]) -> Iterator[Risk]:
         )
 
 
-def _check_access(passport: Mapping[str, Any], dependencies: Mapping[str, Any], now: float) -> Iterator[Risk]:
+def _check_access(passport: Passport, dependencies: Mapping[str, Any], now: float) -> Iterator[Risk]:
     login = dependencies["recovery_login"]
     if login["role"]:
         if not login["secret_ids"]:

@@ -27,6 +27,7 @@ from typing import Any, Callable
 from ..base.errors import SnapshotCorruptError
 from ..base.untrusted import MAX_TIME, load_json
 from .counts import EntryCounter
+from .passport import Passport
 
 META, STATE, SUMS, SEALED = "meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed"
 ORDER = (META, STATE, SUMS, SEALED)
@@ -66,7 +67,7 @@ class SnapshotInfo:
     sha256: str
     key_counts: dict[str, int]
     sealed: bool
-    passport: dict[str, Any]
+    passport: Passport
     written_at: int = 0
 
     def to_dict(self) -> dict[str, Any]:

@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, TypedDict, cast
 
 from ..base.errors import FileError, ManifestError, NewerFormatError, NewerManifestError, SnapshotMismatchError
 from ..base.files import damaged_file_error, parse_json, read_json, write_json
@@ -47,6 +47,38 @@ DEPENDENCIES: Mapping[str, Any] = {
 """Schema of the field ``dependencies``. An invalid value in it does not make the snapshot unusable."""
 
 
+class Manifest(TypedDict, total=False):
+    """A manifest that passed `check_fields`. Any field can be missing or null, and unknown fields are kept.
+
+    Fields of the type ``object`` are not checked: read them with `get_passport` and `known_dependencies`.
+    """
+
+    format: int | None
+    name: str | None
+    taken_at: str | None
+    taken_by: dict[str, str] | None
+    cluster_name: str | None
+    cluster_id: str | None
+    product: str | None
+    vault_version: str | None
+    seal_type: str | None
+    seal_key_id: str | None
+    audit_stanzas: list[str] | None
+    node: str | None
+    index: int | None
+    term: int | None
+    size: int | None
+    stored_size: int | None
+    sha256: str | None
+    key_counts: dict[str, int] | None
+    passport: object
+    dependencies: object
+    flagged: str | None
+    escrow_of: dict[str, object] | None
+    recipients: object
+    age: str
+
+
 @dataclass(frozen=True)
 class Origin:
     """The cluster that a snapshot was taken from. Unknown values are None.
@@ -77,12 +109,12 @@ def taken_by() -> dict[str, str]:
 
 def build_manifest(
     name: str, info: SnapshotInfo, origin: Origin, taken_at: datetime, flagged: str | None = None
-) -> dict[str, Any]:
+) -> Manifest:
     """Return the manifest of a verified snapshot. `flagged` is the reason why it is flagged, if any.
 
     Raises FileError if a recovery would reject the manifest.
     """
-    manifest = {
+    manifest: Manifest = {
         "format": FORMAT,
         "name": name,
         "taken_at": taken_at.astimezone(timezone.utc).isoformat(timespec="seconds"),
@@ -115,14 +147,14 @@ def _to_text(value: str | None) -> str | None:
     return value if value is None or _is_text(value) else sanitize(value, str)
 
 
-def write_manifest(snapshot: Path, info: SnapshotInfo, origin: Origin, taken_at: datetime) -> dict[str, Any]:
+def write_manifest(snapshot: Path, info: SnapshotInfo, origin: Origin, taken_at: datetime) -> Manifest:
     """Write the manifest of a verified snapshot and return it. Raises FileError."""
     manifest = build_manifest(snapshot.name, info, origin, taken_at)
     write_json(manifest_path(snapshot), manifest)
     return manifest
 
 
-def known_product(manifest: Mapping[str, Any]) -> str | None:
+def known_product(manifest: Manifest) -> str | None:
     """Return the product of the source cluster, ``Vault`` or ``OpenBao``. None if it is unknown.
 
     Old manifests have only the version. A version below 2.0 must be Vault. A later version could be either product.
@@ -133,7 +165,7 @@ def known_product(manifest: Mapping[str, Any]) -> str | None:
     return VAULT if detect_product(manifest.get("vault_version"), {}) == VAULT else None
 
 
-def known_dependencies(manifest: Mapping[str, Any]) -> dict[str, Any]:
+def known_dependencies(manifest: Manifest) -> dict[str, Any]:
     """Return the fields of DEPENDENCIES. ``unreadable`` also lists the fields that are missing or invalid."""
     recorded = manifest.get("dependencies")
     dependencies: dict[str, Any] = sanitize(recorded, DEPENDENCIES)
@@ -143,7 +175,7 @@ def known_dependencies(manifest: Mapping[str, Any]) -> dict[str, Any]:
     return dependencies
 
 
-def known_seal_type(manifest: Mapping[str, Any]) -> str | None:
+def known_seal_type(manifest: Manifest) -> str | None:
     """Return the seal type of the source cluster, or None if the manifest does not give it reliably.
 
     Old servers report ``shamir`` even if they use auto-unseal (`vault.products.SEAL_TYPE_SINCE`). Their manifests have
@@ -167,7 +199,7 @@ def remove_stale_manifest(snapshot: Path, new_file: IO[bytes]) -> None:
         remove_file(manifest_path(snapshot))
 
 
-def read_manifest(snapshot: Path) -> dict[str, Any] | None:
+def read_manifest(snapshot: Path) -> Manifest | None:
     """Return the manifest of a snapshot, or None if there is none. Raises ManifestError if it is damaged."""
     path = manifest_path(snapshot)
     try:
@@ -180,7 +212,7 @@ def read_manifest(snapshot: Path) -> dict[str, Any] | None:
         raise ManifestError(str(error)) from error
 
 
-def parse_manifest(data: bytes, source: str) -> dict[str, Any]:
+def parse_manifest(data: bytes, source: str) -> Manifest:
     """Parse a manifest from a store. Raises ManifestError if it is damaged."""
     try:
         if len(data) > MAX_LENGTH:
@@ -192,7 +224,7 @@ def parse_manifest(data: bytes, source: str) -> dict[str, Any]:
         raise ManifestError(str(error)) from error
 
 
-def check_fields(manifest: dict[str, Any], source: str | Path) -> dict[str, Any]:
+def check_fields(manifest: Mapping[str, object], source: str | Path) -> Manifest:
     """Return the manifest if each field that `build_manifest` writes has the correct type, or is null or missing.
 
     Raises:
@@ -215,7 +247,7 @@ def check_fields(manifest: dict[str, Any], source: str | Path) -> dict[str, Any]
     # A fetch writes the manifest again, in the format of a backup. The restore must be able to read that file.
     if len(json.dumps(manifest, indent=2)) >= MAX_LENGTH:
         raise damaged_file_error(source, f"it is larger than {MAX_LENGTH} bytes when it is indented")
-    return manifest
+    return cast("Manifest", manifest)
 
 
 def _is_text(value: object) -> bool:
@@ -268,7 +300,7 @@ _FIELDS: Mapping[str, tuple[Callable[[object], bool], str]] = {
 }
 
 
-def check_manifest(snapshot: Path, info: SnapshotInfo, manifest: Mapping[str, Any] | None) -> None:
+def check_manifest(snapshot: Path, info: SnapshotInfo, manifest: Manifest | None) -> None:
     """Raise SnapshotMismatchError if the manifest belongs to another snapshot."""
     if manifest is not None and manifest.get("sha256") != info.sha256:
         raise SnapshotMismatchError(

@@ -14,7 +14,7 @@ import io
 import re
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import IO, Any
+from typing import IO, Any, TypedDict
 
 from ..base.untrusted import MAX_ITEMS, load_json, sanitize
 from .key_check import key_check_value
@@ -50,6 +50,22 @@ _LISTS = {b"core/versions/": "versions", b"core/plugin-catalog/": "plugins", b"s
 _NAMESPACE = re.compile(rb"(?:namespaces/[^/]+/)*")
 _LEASES = b"sys/expire/id/"
 _TOKEN_HASH = re.compile(rb"h[0-9a-f]{64}")
+
+
+class Passport(TypedDict):
+    """The fields of SCHEMA. Unknown values are empty or zero."""
+
+    seal_type: str
+    shares: int
+    threshold: int
+    key_id: str
+    key_generation: str
+    key_check: str
+    versions: list[str]
+    plugins: list[str]
+    quotas: list[str]
+    leases: dict[str, int]
+    sealed_namespaces: int
 
 
 class PassportCollector:
@@ -94,7 +110,7 @@ class PassportCollector:
             path = overflow
         self._leases[path] = self._leases.get(path, 0) + 1
 
-    def finish(self) -> dict[str, Any]:
+    def finish(self) -> Passport:
         """Return the passport, with the fields of SCHEMA. Values that cannot be read are empty or zero."""
         entries = self._entries
         passport: dict[str, Any] = {**self._lists, "sealed_namespaces": self._sealed_namespaces}
@@ -114,15 +130,16 @@ class PassportCollector:
         names = (STORED_KEYS, _SHAMIR_KEY) if passport.get("seal_type") == "shamir" else (_RECOVERY_KEY,)
         if keys := b"".join(entries.get(name, b"") for name in names) + passport.get("key_id", "").encode():
             passport["key_generation"] = hashlib.sha256(keys).hexdigest()[:16]
-        return dict(sanitize(passport, SCHEMA))
+        return get_passport({"passport": passport})
 
 
-def get_passport(source: Mapping[str, Any]) -> dict[str, Any]:
+def get_passport(source: Mapping[str, object]) -> Passport:
     """Return the passport in a manifest or in the description of a snapshot. Unknown values are empty or zero."""
-    return dict(sanitize(source.get("passport"), SCHEMA))
+    passport: Passport = sanitize(source.get("passport"), SCHEMA)
+    return passport
 
 
-def secret_leases(passport: Mapping[str, Any]) -> dict[str, int]:
+def secret_leases(passport: Passport) -> dict[str, int]:
     """Return the number of leases by path, without the leases of tokens."""
     return {path: count for path, count in passport["leases"].items() if not path.startswith("auth/")}
 

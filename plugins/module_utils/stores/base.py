@@ -14,6 +14,7 @@ from datetime import datetime, timedelta
 from typing import Any, Protocol
 
 from ..base.errors import StoreError
+from ..snapshot.manifest import Manifest
 from ..snapshot.names import SUFFIX, taken_at
 
 MANIFEST_SUFFIX = ".json"
@@ -96,7 +97,7 @@ class Store(Protocol):
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         """Write ``<name>.json``."""
 
-    def read_manifest(self, name: str) -> dict[str, Any] | None:
+    def read_manifest(self, name: str) -> Manifest | None:
         """Return the content of ``<name>.json``, or None if the file does not exist."""
 
     def list_locks(self) -> list[str]:

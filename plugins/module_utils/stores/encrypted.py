@@ -16,15 +16,15 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from types import SimpleNamespace
-from typing import IO, Any, Optional
+from typing import IO, Any, Final, Optional
 
 from ..base.errors import ManifestError, StoreError
 from ..net.deadline import start_in_thread
-from ..snapshot.manifest import parse_manifest
+from ..snapshot.manifest import Manifest, parse_manifest
 from .base import MANIFEST_SUFFIX, Store, limit_size
 from .objects import make_import_error
 
-FIELD = "age"
+FIELD: Final = "age"
 """The field of a public manifest that contains the encrypted manifest."""
 PUBLIC_FIELDS = (
     *("format", "name", "taken_at", "index", "term", "size", "sha256"),
@@ -171,7 +171,7 @@ class EncryptedStore:
             manifest = {**public, "passport": passport, "stored_size": self._written[name][1], FIELD: sealed}
         self._store.write_manifest(name, manifest)
 
-    def read_manifest(self, name: str) -> Optional[dict[str, Any]]:
+    def read_manifest(self, name: str) -> Optional[Manifest]:
         public, source = self._store.read_manifest(name), f"{self.label}/{name}{MANIFEST_SUFFIX}"
         if public is None or not self._identities or _NOT_A_SNAPSHOT.fullmatch(name):
             return public

@@ -20,7 +20,7 @@ from typing import IO, Any
 from ..base.errors import InvalidResponseError, RefusedError, StoreError
 from ..base.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
 from ..base.paths import make_directory, remove_file
-from ..snapshot.manifest import read_manifest
+from ..snapshot.manifest import Manifest, read_manifest
 from ..snapshot.names import taken_at
 from .base import (
     LOCK,
@@ -150,7 +150,7 @@ class FilesystemStore:
         self._make_directory()
         write_json(self._path(name, MANIFEST_SUFFIX), manifest)
 
-    def read_manifest(self, name: str) -> dict[str, Any] | None:
+    def read_manifest(self, name: str) -> Manifest | None:
         return read_manifest(self._path(name))
 
     def list_locks(self) -> list[str]:

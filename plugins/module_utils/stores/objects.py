@@ -18,7 +18,7 @@ from ..base.errors import CustodesError, InvalidResponseError, RefusedError, Sto
 from ..base.redaction import Redactor
 from ..net.ca_file import find_system_trust_store
 from ..net.deadline import finish_in_time
-from ..snapshot.manifest import MAX_LENGTH, parse_manifest
+from ..snapshot.manifest import MAX_LENGTH, Manifest, parse_manifest
 from .base import (
     LOCK,
     MANIFEST_SUFFIX,
@@ -220,7 +220,7 @@ class ObjectStore(ABC):
         with self.explain(f"write {name}{MANIFEST_SUFFIX}"), self.upload(key, is_manifest=True) as writer:
             writer.write((json.dumps(manifest, indent=2, sort_keys=True) + "\n").encode())
 
-    def read_manifest(self, name: str) -> Optional[dict[str, Any]]:
+    def read_manifest(self, name: str) -> Optional[Manifest]:
         def read() -> bytes:
             data = b""
             for chunk in self.download(key):

@@ -16,7 +16,7 @@ from urllib.parse import quote, urlencode
 from ..base.errors import ManifestError, RefusedError, StoreError
 from ..base.times import seconds_until
 from ..net.deadline import SlowResponseError, finish_in_time
-from ..snapshot.manifest import MAX_LENGTH, parse_manifest
+from ..snapshot.manifest import MAX_LENGTH, Manifest, parse_manifest
 from ..snapshot.names import cluster_in_name
 from .base import (
     LOCK,
@@ -166,7 +166,7 @@ class S3Store:
             {"ContentType": "application/json", **self._attributes()},
         )
 
-    def read_manifest(self, name: str) -> dict[str, Any] | None:
+    def read_manifest(self, name: str) -> Manifest | None:
         action = f"read {name}{MANIFEST_SUFFIX}"
         try:
             body = self._bucket.send("get_object", action, Key=self._key(name) + MANIFEST_SUFFIX)["Body"]

@@ -529,6 +529,16 @@ class TestConfig:
         assert report.ok
         assert "The state was reset" in report.warnings[0]
 
+    def test_failed_run_has_metrics_if_the_last_manifest_has_no_key_counts(self, world: World) -> None:
+        world.run()
+        path = world.directory / "state" / "state.json"
+        state = json.loads(path.read_text())
+        del state["last_snapshot"]["key_counts"]
+        path.write_text(json.dumps(state))
+        serve(world.vault, b"not a snapshot")
+        assert world.run().result == "failed"
+        assert world.metric("last_run_result", '{result="failed"}') == 1
+
     def test_fails_if_the_state_directory_cannot_be_created(self, world: World) -> None:
         (world.directory / "state").write_text("a file")
         report = world.run()

@@ -9,9 +9,9 @@ import hashlib
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.description import describe
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import explain_key_shares
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.encrypted import EncryptedStore

@@ -15,9 +15,9 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.description import describe
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     SnapshotError,

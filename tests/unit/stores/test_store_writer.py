@@ -19,13 +19,10 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state, take
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import (
-    affects_one_item,
-    list_store,
-    summarize_stores,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import affects_one_item, list_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import describe_not_found, fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.generations import read_generations
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     FileError,

@@ -1,0 +1,129 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Describe the snapshots and the state of the stores for the operator, as data and as a table."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from itertools import islice
+from typing import Any
+
+from ..base.errors import FileError
+from ..base.text import escape_line
+from ..snapshot.names import format_taken_at
+from ..stores.base import Store
+from .catalog import (
+    MAX_COMPARED,
+    Copy,
+    date_unverified,
+    describe_ignored,
+    get_recorded_time,
+    isolate_store,
+    iter_valid_copies,
+    list_copies,
+    sort_newest_first,
+)
+from .restore_tests import read_restore_test
+
+
+def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict[str, Any]:
+    """Return the snapshots and the state of the stores.
+
+    Args:
+        limit: maximum number of copies to describe. Each copy requires one request.
+
+    Raises:
+        FileError: no store can be read.
+    """
+    copies, unreachable = list_copies(stores)
+    unverified = date_unverified(copies, max(limit, MAX_COMPARED))
+    descriptions = [_describe(copy) for copy in [*sort_newest_first(copies, now), *unverified][: max(limit, 0)]]
+    problems = {failure["store"]: failure["problem"] for failure in unreachable}
+    newest = []
+    for store in stores:
+        try:
+            valid = iter_valid_copies((copy for copy in copies if copy.store is store), now)
+            newest += [copy for copy, _manifest in islice(valid, 1)]
+        except FileError as error:
+            problems[store.label] = str(error)
+            if len(problems) == len(stores):
+                raise
+    latest = next(map(_describe, sort_newest_first(newest, now)), None)
+    return {
+        "latest": latest,
+        "snapshots": sorted(
+            descriptions, key=lambda snapshot: (not snapshot["verified"], snapshot["flagged"] is not None)
+        ),
+        "table": _format_table(descriptions, len(copies), now) + describe_ignored(stores),
+        "stores": [_describe_store(store, copies, problems.get(store.label)) for store in stores],
+    }
+
+
+def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datetime) -> list[str]:
+    """Return one line for each copy, newest first. The name of a snapshot contains its cluster and its time."""
+    rows = [["SNAPSHOT", "AGE", "SIZE", "SEAL", "STATUS", "STORE"]]
+    for snapshot in sorted(descriptions, key=lambda snapshot: snapshot["taken_at"] or "", reverse=True):
+        age = _format_age(now - datetime.fromisoformat(snapshot["taken_at"])) if snapshot["taken_at"] else "unknown"
+        size = (
+            f"{snapshot['size'] / 2**20:.1f} MiB"
+            if snapshot["size"] >= 2**20
+            else f"{snapshot['size'] / 2**10:.0f} KiB"
+        )
+        manifest = snapshot["manifest"] or {}
+        status = "escrow" if manifest.get("escrow_of") else "verified" if snapshot["verified"] else "no manifest"
+        if snapshot["verified"] and snapshot["size"] not in (manifest.get("size"), manifest.get("stored_size")):
+            status = "wrong size"
+        status = "unreadable manifest" if snapshot["problem"] else "flagged" if snapshot["flagged"] else status
+        status += f", restore test {snapshot['restore_test']['result']}" if snapshot["restore_test"] else ""
+        rows.append([snapshot["name"], age, size, manifest.get("seal_type") or "unknown", status, snapshot["store"]])
+    if len({snapshot["store"] for snapshot in descriptions}) < 2:
+        rows = [row[:-1] for row in rows]
+    rows = [[escape_line(cell) for cell in row] for row in rows]
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
+    return [*lines, f"{len(descriptions)} of {total} snapshots. Each status was recorded at backup time."]
+
+
+def _format_age(age: timedelta) -> str:
+    days, minutes = divmod(age // timedelta(minutes=1), 24 * 60)
+    return "future" if days < 0 else f"{days}d {minutes // 60}h" if days else f"{minutes // 60}h {minutes % 60}m"
+
+
+def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:
+    entries = [copy.entry for copy in copies if copy.store is store]
+    warnings = []
+    if problem is None:
+        try:
+            with isolate_store(store):
+                warnings = store.warnings()
+        except FileError as error:
+            warnings = [f"The store's protection settings could not be checked: {error}"]
+    return {
+        "store": store.label,
+        "problem": problem,
+        "count": len(entries),
+        "unverified": sum(not entry.has_manifest for entry in entries),
+        "size": sum(entry.size for entry in entries),
+        "warnings": warnings + describe_ignored([store]),
+    }
+
+
+def _describe(copy: Copy) -> dict[str, Any]:
+    problem, manifest = None, None
+    try:
+        manifest = copy.compared_manifest() if copy.entry.has_manifest else None
+    except FileError as error:
+        problem = str(error)
+    return {
+        "name": copy.entry.name,
+        "store": copy.store.label,
+        "taken_at": format_taken_at(get_recorded_time(manifest or {}) or copy.entry.taken_at),
+        "size": copy.entry.size,
+        "verified": manifest is not None,
+        "flagged": (manifest or {}).get("flagged"),
+        "problem": problem,
+        "manifest": manifest,
+        "restore_test": read_restore_test(copy.store, copy.entry, manifest),
+    }

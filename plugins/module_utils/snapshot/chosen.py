@@ -1,0 +1,59 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The chosen snapshot, as modules return it and as a recovery passes it on."""
+
+from __future__ import annotations
+
+from typing import TypedDict
+
+from .archive import SnapshotInfo
+from .manifest import Manifest
+
+
+class RestoreTest(TypedDict):
+    """The result of a snapshot's restore test. Unknown values are empty or zero."""
+
+    result: str
+    tested_at: str
+    seconds: int
+    problem: str
+    sha256: str
+
+
+class ChosenSnapshot(TypedDict, total=False):
+    """The result of vault_snapshot_fetch, vault_raft_snapshot_find or vault_raft_snapshot_info."""
+
+    changed: bool
+    path: str
+    name: str
+    store: str
+    taken_at: str | None
+    verified: bool
+    problem: str | None
+    manifest: Manifest | None
+    passport: object
+    rekey: str | None
+    restore_test: RestoreTest | None
+    store_clock_offset: int | None
+    rejected: list[dict[str, str]]
+    unreachable_stores: list[dict[str, str]]
+    size: int
+    state_size: int
+    sha256: str
+    index: int
+    term: int
+    key_counts: dict[str, int]
+
+
+def describe_content(info: SnapshotInfo) -> ChosenSnapshot:
+    """Return the fields that only a verified snapshot has."""
+    return {
+        "size": info.size,
+        "state_size": info.state_size,
+        "sha256": info.sha256,
+        "index": info.index,
+        "term": info.term,
+        "key_counts": info.key_counts,
+        "passport": info.passport,
+    }
