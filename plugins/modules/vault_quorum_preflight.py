@@ -174,10 +174,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quor
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import refusal_reason
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeState
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import common_product, name_product
 
 
-def _node(spec: dict[str, Any], health: dict[str, Any]) -> Node:
+def _node(spec: dict[str, Any], health: NodeState) -> Node:
     data = spec["data"]
     # A failed task also shows that Ansible can connect to the host.
     connected = bool(data) and not data.get("unreachable")

@@ -17,6 +17,9 @@ from .config import read_config
 if TYPE_CHECKING:
     import argparse
 
+if TYPE_CHECKING:
+    from ..offline.restore_test import Report
+
 CONFIG = "/etc/custodes/restore-test.json"
 
 OK, FAILED = 0, 1
@@ -69,7 +72,7 @@ class RestoreTest:
         return FAILED if options.run and report["problem"] else OK
 
 
-def format_report(report: Mapping[str, Any]) -> str:
+def format_report(report: Report) -> str:
     """Format a run's report for a terminal or the journal."""
     if not report:
         return "There is no recorded run yet. Start one: systemctl start custodes-restore-test.service\n"

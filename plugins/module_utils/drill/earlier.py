@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..base.renamed import DRILL_PARTS
+from .fields import DrillRecord
 
 Json = dict[str, Any]
 
@@ -49,6 +50,12 @@ def upgrade(value: Any, kind: str = "record") -> Any:
         return value
     renamed = {new: value[old] for old, new in _KEYS[kind].items() if old in value}
     return {key: upgrade(item, key) for key, item in {**without_earlier_keys(value, kind), **renamed}.items()}
+
+
+def upgrade_record(record: Mapping[str, object]) -> DrillRecord:
+    """Return a stored record or journal in today's layout."""
+    upgraded: DrillRecord = upgrade(record)
+    return upgraded
 
 
 def without_earlier_keys(value: Mapping[str, Any], kind: str) -> Json:

@@ -14,7 +14,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any, Final, Optional
 
 from ..base import playbook_lock, textfile
 from ..base.directories import open_directory
@@ -25,12 +25,13 @@ from ..base.renamed import DRILL_PARTS
 from ..base.service_paths import make_work_directory
 from ..base.untrusted import MAX_BYTES
 from . import chain, earlier
+from .fields import DrillRecord, Finding, Objective, Part
 from .times import format_timestamp, parse_timestamp
 from .versions import SCHEMA_VERSION, check_version
 
 JOURNAL = "open.json"
 """Journal of the drill that is running, or of a drill that was killed."""
-PENDING_RESULT_KEY = "pending_result"
+PENDING_RESULT_KEY: Final = "pending_result"
 """Key in the journal for the result of the running drill part."""
 LOCK = "drill"
 
@@ -92,13 +93,15 @@ class Drill:
                 f"Cannot start a drill: the records in {self.directory} were tampered with. {' '.join(problems)} "
                 "Keep the directory as evidence, find the cause, and use an empty directory for new drills."
             )
-        findings = _carry_over_findings([(name, earlier.upgrade(record)) for name, record in records], closed, now)
+        findings = _carry_over_findings(
+            [(name, earlier.upgrade_record(record)) for name, record in records], closed, now
+        )
         if records and f"drill-{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.json" <= records[-1][0]:
             raise DrillError(
                 f"Cannot start a drill: this machine's clock reads {format_timestamp(now)}, but the newest record, "
                 f"{records[-1][0]}, is dated at or after that time. Correct the clock."
             )
-        drill = {
+        drill: DrillRecord = {
             "schema_version": SCHEMA_VERSION,
             "id": f"{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}",
             "mode": details["mode"],
@@ -115,7 +118,7 @@ class Drill:
         self._save_journal(drill)
         return {"changed": True, "drill": drill, "killed_record": killed_record, "killed_record_sha256": killed_sha256}
 
-    def start_part(self, name: str, title: str, objective: Mapping[str, Any], now: datetime) -> Json:
+    def start_part(self, name: str, title: str, objective: Objective, now: datetime) -> Json:
         """Add a drill part to the journal, so that it is recorded even if the drill is killed.
 
         Raises FileError, DrillError.
@@ -125,7 +128,7 @@ class Drill:
             {
                 "name": DRILL_PARTS.get(name, name),
                 "title": title,
-                "objective": dict(objective),
+                "objective": {**objective},
                 "started_at": format_timestamp(now),
                 "finished_at": None,
                 "measured": None,
@@ -167,14 +170,12 @@ class Drill:
                 "Start it first, with state: started."
             )
         drill.pop(PENDING_RESULT_KEY, None)
-        part.update(
-            finished_at=format_timestamp(now),
-            measured=result.get("measured"),
-            measurements=dict(result.get("measurements") or {}),
-            fault=result.get("fault") or None,
-            evidence=list(result.get("evidence") or []),
-            deviations=list(result.get("deviations") or []),
-        )
+        part["finished_at"] = format_timestamp(now)
+        part["measured"] = result.get("measured")
+        part["measurements"] = dict(result.get("measurements") or {})
+        part["fault"] = result.get("fault") or None
+        part["evidence"] = list(result.get("evidence") or [])
+        part["deviations"] = list(result.get("deviations") or [])
         failure = _get_failure_reason(part, result, drill["mode"])
         part["verdict"] = SKIPPED if result.get("skip_reason") else FAILED if failure else PASSED
         if result.get("skip_reason"):
@@ -195,16 +196,16 @@ class Drill:
         Raises FileError, DrillError.
         """
         drill = self._current_drill()
-        record = drill
+        record: Mapping[str, object] = drill
         if not self.check_mode:
             record = self._write_record(drill, ABORTED if abort_reason else "completed", abort_reason, now)
             playbook_lock.release(self.directory, playbook_lock.current_holder(), LOCK)
         return {"changed": True, "record": record, "record_file": str(self._record_file(drill))}
 
-    def _record_file(self, drill: Mapping[str, Any]) -> Path:
+    def _record_file(self, drill: DrillRecord) -> Path:
         return self.directory / f"drill-{drill['id']}.json"
 
-    def _write_record(self, drill: Mapping[str, Any], outcome: str, abort_reason: Optional[str], now: datetime) -> Json:
+    def _write_record(self, drill: DrillRecord, outcome: str, abort_reason: Optional[str], now: datetime) -> Json:
         """Write the record, and return it from memory: the file may be replaced before it is signed."""
         file = self._record_file(drill)
         # The journal never has a hash. A file with a hash is a record that was renamed.
@@ -230,7 +231,7 @@ class Drill:
         remove_file(self.directory / JOURNAL)
         return record
 
-    def _read_journal(self) -> Optional[Json]:
+    def _read_journal(self) -> Optional[DrillRecord]:
         path = self.directory / JOURNAL
         try:
             with open_directory(self.directory) as directory:
@@ -249,9 +250,9 @@ class Drill:
         # The ID becomes a part of a file name.
         if not re.fullmatch("[0-9]{8}T[0-9]{6}Z", str(drill.get("id"))):
             raise damaged_file_error(path, "it has no valid drill ID")
-        return dict(earlier.upgrade(drill))
+        return earlier.upgrade_record(drill)
 
-    def _current_drill(self) -> Json:
+    def _current_drill(self) -> DrillRecord:
         drill = self._read_journal()
         if drill is None and self.check_mode:
             return {"id": "check", "mode": "rehearsal", "operator": "", "scope": [], "parts": [], "findings": []}
@@ -259,12 +260,12 @@ class Drill:
             raise DrillError(f"No drill was started in {self.directory}. Start one first, with state: started.")
         return drill
 
-    def _save_journal(self, drill: Json) -> None:
+    def _save_journal(self, drill: DrillRecord) -> None:
         if not self.check_mode:
             write_json(self.directory / JOURNAL, drill)
 
 
-def _get_failure_reason(part: Mapping[str, Any], result: Mapping[str, Any], mode: str) -> Optional[str]:
+def _get_failure_reason(part: Part, result: Mapping[str, Any], mode: str) -> Optional[str]:
     if result.get("failure_reason"):
         return str(result["failure_reason"])
     if result.get("skip_reason") or mode == "rehearsal":
@@ -278,7 +279,7 @@ def _get_failure_reason(part: Mapping[str, Any], result: Mapping[str, Any], mode
     return None
 
 
-def _add_finding(drill: Json, part: str, text: str, owner: str, due: str) -> None:
+def _add_finding(drill: DrillRecord, part: str, text: str, owner: str, due: str) -> None:
     existing = next(
         (
             finding
@@ -289,7 +290,7 @@ def _add_finding(drill: Json, part: str, text: str, owner: str, due: str) -> Non
     )
     if existing is not None:
         # The problem has recurred, so reopen the finding.
-        existing.update(status="open", closed=None, text=text)
+        existing.update({"status": "open", "closed": None, "text": text})
         return
     number = 1 + sum(finding["first_seen_in"] == drill["id"] for finding in drill["findings"])
     drill["findings"].append(
@@ -311,11 +312,11 @@ def _is_same_finding(first: str, second: str) -> bool:
 
 
 def _carry_over_findings(
-    records: Sequence[tuple[str, Mapping[str, Any]]], closed: Sequence[Mapping[str, Any]], now: datetime
-) -> list[Json]:
+    records: Sequence[tuple[str, DrillRecord]], closed: Sequence[Mapping[str, Any]], now: datetime
+) -> list[Finding]:
     """Return the open findings of the newest record. Findings listed in `closed` are marked as closed."""
     latest_findings = records[-1][1]["findings"] if records else []
-    findings = [dict(item) for item in latest_findings if item["status"] == "open"]
+    findings = [item.copy() for item in latest_findings if item["status"] == "open"]
     by_id = {item["id"]: item for item in findings}
     past_findings = [item for _name, record in records for item in record["findings"]]
     for closure in closed:
@@ -333,13 +334,12 @@ def _carry_over_findings(
                 continue
             open_ids = ", ".join(by_id) or "none"
             raise DrillError(f"Cannot close the finding {closure['id']}: it does not exist. Open findings: {open_ids}.")
-        finding.update(
-            status="closed", closed={"by": closure["by"], "text": closure["text"], "at": format_timestamp(now)}
-        )
+        finding["status"] = "closed"
+        finding["closed"] = {"by": closure["by"], "text": closure["text"], "at": format_timestamp(now)}
     return findings
 
 
-def _get_closure_key(closed: Mapping[str, Any]) -> tuple[str, str]:
+def _get_closure_key(closed: Mapping[str, str]) -> tuple[str, str]:
     return closed["by"], closed["text"]
 
 
@@ -348,7 +348,7 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
 
     Only real drills update the last-passed timestamp. A drill part that has only been rehearsed reports 0.
     """
-    upgraded = [earlier.upgrade(record) for _name, record in records]
+    upgraded = [earlier.upgrade_record(record) for _name, record in records]
     by_time = [(parse_timestamp(record["finished_at"]), record) for record in upgraded]
     drills = [(finished_at, record) for finished_at, record in by_time if record["mode"] == "drill"]
     newest = max((finished_at for finished_at, _record in by_time), default=0.0)

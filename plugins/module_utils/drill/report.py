@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Optional
+from typing import Optional
 
 from ..base import charts
 from ..base.charts import Bar, duration
@@ -18,6 +18,7 @@ from ..base.errors import DrillError
 from ..base.page import Page, svg_markup
 from ..base.text import escape_markdown, markdown_row
 from . import earlier
+from .fields import DrillRecord, Finding, Part
 from .times import parse_timestamp
 
 PART_LABELS = {
@@ -38,14 +39,14 @@ NOT_CHECKED = (
     "records were rewritten. To check for these, run the verify_drill_records playbook."
 )
 
-Record = Mapping[str, Any]
-Records = Sequence[tuple[str, Record]]
+StoredRecords = Sequence[tuple[str, Mapping[str, object]]]
+Records = Sequence[tuple[str, DrillRecord]]
 
 
-def render_checked(render: Callable[..., str], records: Records, problems: Sequence[str], today: str) -> str:
+def render_checked(render: Callable[..., str], stored: StoredRecords, problems: Sequence[str], today: str) -> str:
     """Call `render_html` or `render_markdown`. Raises DrillError with the `problems` if a record has invalid fields."""
     try:
-        return render(records, problems, today)
+        return render(stored, problems, today)
     except Exception as error:
         # Any field of a tampered record may be invalid. A traceback would hide the signs of tampering.
         if not problems:
@@ -53,15 +54,15 @@ def render_checked(render: Callable[..., str], records: Records, problems: Seque
         raise DrillError(f"Cannot render the report ({type(error).__name__}). {' '.join(problems)}") from error
 
 
-def render_html(records: Records, problems: Sequence[str], today: str) -> str:
+def render_html(stored: StoredRecords, problems: Sequence[str], today: str) -> str:
     """Return the report as an HTML page.
 
     Args:
-        records: file name and content of each record, oldest first.
+        stored: file name and content of each record, oldest first.
         problems: signs of tampering, from `chain.find_problems`.
         today: date such as 2026-11-27. Findings that were due before this date are overdue.
     """
-    records = [(name, earlier.upgrade(record)) for name, record in records]
+    records = [(name, earlier.upgrade_record(record)) for name, record in stored]
     drills = [record for _name, record in records if record["mode"] == "drill"]
     drill = drills[-1] if drills else None
     return PAGE.render(
@@ -84,12 +85,12 @@ def render_html(records: Records, problems: Sequence[str], today: str) -> str:
     )
 
 
-def timeline(record: Record) -> str:
+def timeline(record: DrillRecord) -> str:
     """Draw each part of a drill as a bar, and mark the period during which its fault was in effect."""
     started = parse_timestamp(record["started_at"])
     bars = []
     for part in record["parts"]:
-        begin, end = parse_timestamp(part["started_at"]) - started, parse_timestamp(part["finished_at"]) - started
+        begin, end = parse_timestamp(part["started_at"]) - started, parse_timestamp(str(part["finished_at"])) - started
         label = _get_part_label(part["name"])
         tooltip = f"{label}: {duration(end - begin)}, {part['verdict']}"
         bars.append(Bar(label, begin, end, part["verdict"], tooltip, _get_fault_span(part, started)))
@@ -97,17 +98,20 @@ def timeline(record: Record) -> str:
     return charts.timeline(bars, total_seconds, f"Timeline of {len(bars)} parts over {duration(total_seconds)}")
 
 
-def _get_fault_span(part: Record, started: float) -> Optional[tuple[float, float, str]]:
+def _get_fault_span(part: Part, started: float) -> Optional[tuple[float, float, str]]:
     fault = part.get("fault")
     if not fault or not fault.get("injected_at"):
         return None
-    begin, end = parse_timestamp(fault["injected_at"]), parse_timestamp(fault["rolled_back_at"] or part["finished_at"])
+    begin, end = (
+        parse_timestamp(fault["injected_at"]),
+        parse_timestamp(fault["rolled_back_at"] or str(part["finished_at"])),
+    )
     return begin - started, end - started, f"{fault['description']}: active for {duration(end - begin)}"
 
 
-def render_markdown(records: Records, problems: Sequence[str], today: str) -> str:
+def render_markdown(stored: StoredRecords, problems: Sequence[str], today: str) -> str:
     """Return the report as Markdown, without the charts. Takes the same arguments as `render_html`."""
-    records = [(name, earlier.upgrade(record)) for name, record in records]
+    records = [(name, earlier.upgrade_record(record)) for name, record in stored]
     drills = [record for _name, record in records if record["mode"] == "drill"]
     lines = ["# Disaster recovery drills", ""]
     lines += [f"**The records were tampered with.** {escape_markdown(problem)}" for problem in problems]
@@ -129,7 +133,7 @@ def render_markdown(records: Records, problems: Sequence[str], today: str) -> st
     return "\n".join(lines) + "\n"
 
 
-def list_quarters(drills: Sequence[Record], today: str) -> list[list[str]]:
+def list_quarters(drills: Sequence[DrillRecord], today: str) -> list[list[str]]:
     """Return a header row, and the results of each part for each calendar quarter (UTC), newest first.
 
     The rows reach from the first drill to `today`, so a quarter without a drill is visible.
@@ -150,7 +154,7 @@ def list_quarters(drills: Sequence[Record], today: str) -> list[list[str]]:
     return rows
 
 
-def _format_result(part: Record, drill: Record) -> str:
+def _format_result(part: Part, drill: DrillRecord) -> str:
     unit, maximum = part["objective"]["unit"], part["objective"]["maximum"]
     verdict = "passed" if part["verdict"] == "passed" else part["verdict"].upper()
     note = ", drill aborted" if drill["outcome"] == "aborted" else ""
@@ -178,12 +182,12 @@ def _render_table(title: str, rows: list[list[str]]) -> list[str]:
     return [f"## {title}", "", *([header, "| --- " * len(rows[0]) + "|", *body] if body else ["None."]), ""]
 
 
-def _format_scope(record: Record) -> str:
+def _format_scope(record: DrillRecord) -> str:
     environment = f" in {record['environment']}" if record.get("environment") else ""
     return f"{len(record['scope'])} of {len(PART_LABELS)} parts{environment}"
 
 
-def _render_newest_drill(drill: Record, today: str) -> list[str]:
+def _render_newest_drill(drill: DrillRecord, today: str) -> list[str]:
     heading = escape_markdown(f"{_format_start_time(drill)} by {drill['operator']}")
     result = escape_markdown(f"{drill['outcome']}, {drill['verdict']}")
     lines = [
@@ -204,7 +208,7 @@ def _render_newest_drill(drill: Record, today: str) -> list[str]:
     return [*lines, *([] if _get_open_findings(drill) else ["None."]), ""]
 
 
-def _draw_trends(drills: Sequence[Record]) -> list[tuple[str, str]]:
+def _draw_trends(drills: Sequence[DrillRecord]) -> list[tuple[str, str]]:
     trends = []
     for name, title in TREND_TITLES.items():
         parts = [
@@ -218,7 +222,7 @@ def _draw_trends(drills: Sequence[Record]) -> list[tuple[str, str]]:
     return trends
 
 
-def _get_open_findings(drill: Optional[Record]) -> list[Record]:
+def _get_open_findings(drill: Optional[DrillRecord]) -> list[Finding]:
     return [finding for finding in drill["findings"] if finding["status"] == "open"] if drill else []
 
 
@@ -226,7 +230,7 @@ def _get_part_label(name: str) -> str:
     return PART_LABELS.get(name, name)
 
 
-def _format_start_time(record: Record) -> str:
+def _format_start_time(record: DrillRecord) -> str:
     return str(record["started_at"])[:16].replace("T", " ") + " UTC"
 
 
@@ -236,12 +240,12 @@ def _format_value(value: Optional[float], unit: str) -> str:
     return duration(value) if unit == "s" else f"{value:g} {unit}"
 
 
-def _format_unpassed_parts(record: Record) -> str:
+def _format_unpassed_parts(record: DrillRecord) -> str:
     names = [f"{part['name']} ({part['verdict']})" for part in record["parts"] if part["verdict"] != "passed"]
     return ", ".join(names) or "none"
 
 
-def _list_evidence(part: Record) -> list[str]:
+def _list_evidence(part: Part) -> list[str]:
     lines = [*part["evidence"], *(f"Deviation: {text}" for text in part["deviations"])]
     fault, measured = part["fault"], sorted(part["measurements"].items())
     if fault:

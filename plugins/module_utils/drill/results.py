@@ -12,11 +12,13 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from ..recovery.record import RecoveryRecord
+
 Result = dict[str, Any]
 """Measured value, measurements, evidence and findings of a drill part."""
 
 
-def vault_result(record: Mapping[str, Any], file: str, attempts: int) -> Result:
+def vault_result(record: RecoveryRecord, file: str, attempts: int) -> Result:
     """Return the result of a Vault recovery.
 
     Args:
@@ -34,7 +36,7 @@ def vault_result(record: Mapping[str, Any], file: str, attempts: int) -> Result:
         "measured": record["rto_seconds"],
         "measurements": measured,
         "evidence": [
-            f"snapshot {os.path.basename(snapshot['path'])} of {taken_at}, SHA-256 {snapshot['sha256']}",
+            f"snapshot {os.path.basename(str(snapshot['path']))} of {taken_at}, SHA-256 {snapshot['sha256']}",
             f"{readable} of {len(canaries)} canary reads succeeded",
             f"{attempts} connection attempts from the DR cluster to production, all failed as required",
             *(f"not checked: {subject}" for subject in record.get("postcheck", {}).get("unchecked", ())),

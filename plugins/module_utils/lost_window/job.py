@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any, Optional, cast
 
 from ..base.errors import AuditError, CustodesError, FileError, NewerFormatError
 from ..base.files import append_line, new_file, read_own_json, write_json
@@ -29,6 +29,7 @@ from . import access, summary
 from .changes import Timeline, Trust, write_changes
 from .cluster import REFUSED, RestoredCluster
 from .entries import parse_exact_time
+from .record import ReviewRecord, Withdrawal
 from .scan import Scan, Window, describe_coverage, format_exact_time
 from .sources import DAY, build_sources
 from .spool import Spool
@@ -130,7 +131,7 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
             f"Cannot store the changes: {error}. Nothing was changed. Check the free space in {directory} and "
             "in /var/tmp. The variable SQLITE_TMPDIR replaces /var/tmp."
         ) from error
-    record = {
+    record: ReviewRecord = {
         "format": FORMAT,
         "review_id": os.urandom(8).hex(),
         "reviewed_at": format_exact_time(time.time()),
@@ -143,7 +144,7 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
             "seconds": round(window.end - window.start, 3),
             "minutes": len(window.minutes),
         },
-        "until": trust.until and format_exact_time(trust.until),
+        "until": format_exact_time(trust.until) if trust.until else None,
         "exclude_actors": list(trust.excluded),
         "coverage": describe_coverage(window, {minute for one in scan.coverage for minute in one.minutes}),
         "has_entries": any(one.last_time >= window.start for one in scan.coverage),
@@ -156,6 +157,7 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
         ],
         "changes": changes,
         **withdrawals,
+        "limits": [],
     }
     record["limits"] = list(summary.list_limits(record))
     write_json(directory / RECORD, record)
@@ -200,14 +202,15 @@ def repair(client: VaultClient, options: Mapping[str, Any], *, check_mode: bool)
         log("refused" if target in expired else WITHDRAWN, target)
 
     for row in rows:
-        row.update(status=PLANNED, reason="")
+        row.update({"status": PLANNED, "reason": ""})
     if _apply(withdraw, rows, PLANNED):
         _apply(verify, rows, WITHDRAWN)
     for row in rows:
         if row["status"] == FAILED:
             log(FAILED, access.Target(row["type"], row["scope"], row["name"]))
         if (row["type"], row["scope"], row["name"]) in expired:
-            row.update(status=OPEN, reason="the CA refuses to revoke it, which it does for an expired certificate")
+            row["status"] = OPEN
+            row["reason"] = "the CA refuses to revoke it, which it does for an expired certificate"
     write_json(directory / RECORD, record)
     counts, lines = summary.count_withdrawals(record), list(summary.format_withdrawals(record))
     if rebuilt:
@@ -221,14 +224,14 @@ def repair(client: VaultClient, options: Mapping[str, Any], *, check_mode: bool)
     return result
 
 
-def _apply(step: Callable[[access.Target], None], rows: list[dict[str, Any]], status: str) -> bool:
+def _apply(step: Callable[[access.Target], None], rows: list[Withdrawal], status: str) -> bool:
     """Run a step for each row that has not failed. Return False if an error concerns more than one row."""
     for row in (row for row in rows if row["status"] != FAILED):
         try:
             step(access.Target(row["type"], row["scope"], row["name"]))
             row["status"] = status
         except CustodesError as error:
-            row.update(status=FAILED, reason=str(error).rstrip("."))
+            row.update({"status": FAILED, "reason": str(error).rstrip(".")})
             if not isinstance(error, (AuditError, *REFUSED)):
                 return False
     return True
@@ -236,11 +239,12 @@ def _apply(step: Callable[[access.Target], None], rows: list[dict[str, Any]], st
 
 def _load_plan(
     path: Path, options: Mapping[str, Any], cluster: RestoredCluster
-) -> tuple[dict[str, Any], list[dict[str, Any]]]:
-    record: dict[str, Any] = {}
+) -> tuple[ReviewRecord, list[Withdrawal]]:
+    stored = {}
     with suppress(FileNotFoundError):
-        record = read_own_json(path)
-    check_format(record, path, FORMAT)
+        stored = read_own_json(path)
+    check_format(stored, path, FORMAT)
+    record = cast("ReviewRecord", stored)
     if record.get("review_id") != options["review_id"]:
         raise AuditError(f"{path} is missing, or another review has replaced it. Nothing was changed. Review again.")
     if record["cluster"] != cluster.identity:

@@ -12,6 +12,7 @@ from typing import Any
 from ..recovery.report import duration
 from . import kinds
 from .cluster import COMPARABLE
+from .record import ReviewRecord
 from .scan import UNKNOWN_DEVICE
 
 MAX_LINES = 10
@@ -25,7 +26,7 @@ _HIDDEN = {
 }
 
 
-def list_limits(record: Mapping[str, Any]) -> Iterator[str]:
+def list_limits(record: ReviewRecord) -> Iterator[str]:
     """Yield what the review does not know, and why."""
     coverage, minutes = record["coverage"], record["window"]["minutes"]
     if not record["has_entries"]:
@@ -52,7 +53,7 @@ def list_limits(record: Mapping[str, Any]) -> Iterator[str]:
     yield from (_HIDDEN[group["kind"]] for group in record["changes"] if group["kind"] in _HIDDEN)
 
 
-def count_withdrawals(record: Mapping[str, Any]) -> dict[str, int]:
+def count_withdrawals(record: ReviewRecord) -> dict[str, int]:
     """Return the number of withdrawals by status. ``open`` includes those that are too many for the list."""
     rows = record["withdrawals"]
     counts = Counter(row["status"] for row in rows if row["name"])
@@ -60,7 +61,7 @@ def count_withdrawals(record: Mapping[str, Any]) -> dict[str, int]:
     return {status: counts[status] for status in ("planned", "withdrawn again", "failed", "open")}
 
 
-def format_withdrawals(record: Mapping[str, Any]) -> Iterator[str]:
+def format_withdrawals(record: ReviewRecord) -> Iterator[str]:
     """Yield the totals, and the first withdrawals of each status."""
     counts = count_withdrawals(record)
     totals = ", ".join(f"{count} {status}" for status, count in counts.items() if count)
@@ -80,7 +81,7 @@ def format_withdrawals(record: Mapping[str, Any]) -> Iterator[str]:
         yield f"THE REPAIR DOES NOT REPEAT these changes, which may have withdrawn access too: {', '.join(others)}."
 
 
-def summarize(record: Mapping[str, Any]) -> list[str]:
+def summarize(record: ReviewRecord) -> list[str]:
     """Return the lines of the whole review. Lost transit keys come first."""
     window = record["window"]
     lines = [

@@ -9,13 +9,14 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 from itertools import islice
-from typing import Any, NamedTuple, Optional
+from typing import NamedTuple, Optional
 
 from . import access, kinds
 from .access import CERTIFICATE, ENTITY, SECRET_ID, TOKEN, Target
 from .changes import Timeline, Trust, name_actor
 from .cluster import REFUSED
 from .events import BY_NAME, BY_VALUE, ORPHANING, RENAMED, Event
+from .record import Withdrawal, Withdrawn
 from .scan import Scan, format_exact_time
 from .spool import Change, is_confirmed
 
@@ -69,13 +70,13 @@ class Withdrawals:
         self._targets: dict[Scope, dict[str, Target]] = defaultdict(dict)
         self._unreadable: set[Scope] = set()
 
-    def find(self, look_back_days: float) -> dict[str, Any]:
+    def find(self, look_back_days: float) -> Withdrawn:
         """Return the fields ``withdrawals`` and ``withdrawal_counts`` of the record."""
         self._scan.look_back(list(islice(self._list_unjoined(), MAX_UNRESOLVED)), look_back_days)
         self._hash_objects()
         counts: Counter[str] = Counter()
         listed: Counter[bool] = Counter()
-        rows: list[dict[str, Any]] = []
+        rows: list[Withdrawal] = []
         claims: dict[Target, _Claim] = {}
         for change in self._list_changes(list(_TYPES)):
             found = self._collect_claims(change)
@@ -215,7 +216,7 @@ class Withdrawals:
                     if not claims[target].objection:
                         claims[target] = claims[target]._replace(objection=_find_reversal(claims[target].event, event))
 
-    def _inspect(self, target: Target, claim: _Claim) -> Optional[dict[str, Any]]:
+    def _inspect(self, target: Target, claim: _Claim) -> Optional[Withdrawal]:
         try:
             labels = access.read_labels(self._cluster, target)
         except REFUSED as error:
@@ -240,9 +241,11 @@ class Withdrawals:
             return "it may be a parent of this run's token: log in with an auth method, or use an orphan token"
         return ""
 
-    def _describe(self, target: Target, claim: _Claim, labels: Sequence[str]) -> dict[str, Any]:
+    def _describe(self, target: Target, claim: _Claim, labels: Sequence[str]) -> Withdrawal:
         return {
-            **target._asdict(),
+            "type": target.type,
+            "scope": target.scope,
+            "name": target.name,
             "labels": list(labels),
             "path": claim.event.mount + claim.event.path,
             "time": format_exact_time(claim.event.time),

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any, Optional, TypedDict, cast
 
 from ..backup.catalog import isolate_store, iter_valid_copies, list_copies
 from ..backup.fetch import FetchResult
@@ -37,6 +37,20 @@ STATE_FORMAT = 1
 MIN_COMPARED_SECRETS = 10
 """In a mount with fewer secrets, a loss of half of them can be ordinary work."""
 _TYPES: dict[str, Kind] = {"list": list, "dict": dict, "float": float}
+
+
+class Report(TypedDict, total=False):
+    """The report of a run. ``last_passed`` and ``secrets`` are from the last run that passed."""
+
+    format: int
+    last_passed: int
+    seconds: int
+    started: str
+    result: str
+    snapshot: str | None
+    problem: str | None
+    secrets: dict[str, int]
+    warnings: list[str]
 
 
 @dataclass(frozen=True)
@@ -82,14 +96,14 @@ class Settings:
         )
 
 
-def read_last_report(settings: Settings) -> dict[str, Any]:
+def read_last_report(settings: Settings) -> Report:
     """Return the report of the last run, or {}. Raises FileError if a later release wrote it."""
     try:
         report = read_own_json(settings.state_file)
     except (FileNotFoundError, FileError):
         return {}
     check_format(report, settings.state_file, STATE_FORMAT)
-    return report
+    return cast("Report", report)
 
 
 def clean(settings: Settings) -> None:
@@ -98,7 +112,7 @@ def clean(settings: Settings) -> None:
         pass
 
 
-def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = False) -> dict[str, Any]:
+def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = False) -> Report:
     """Test the newest snapshot, write the state and the metrics, and return the report.
 
     Args:
@@ -109,24 +123,24 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
         FileError: the state or the metrics cannot be written.
     """
     started = time.monotonic()
-    previous = sanitize(read_last_report(settings), {"last_passed": int, "secrets": {str: int}})
-    report: dict[str, Any] = {**previous, "snapshot": None, "result": PASSED, "problem": None, "warnings": []}
+    previous: Report = sanitize(read_last_report(settings), {"last_passed": int, "secrets": {str: int}})
+    report: Report = {**previous, "snapshot": None, "result": PASSED, "problem": None, "warnings": []}
     report["format"] = STATE_FORMAT
     report["started"] = datetime.now(timezone.utc).isoformat(timespec="seconds")
     snapshot = None
     try:
         with workspace(settings.node.directory, is_scheduled=True) as directory:
-            report["snapshot"] = _find_newest(settings.stores)
-            snapshot = download(settings.stores, report["snapshot"], directory)
+            name = report["snapshot"] = _find_newest(settings.stores)
+            snapshot = download(settings.stores, name, directory)
             with restored_node(settings.node, snapshot, environ) as node:
                 _check_content(node, settings.canaries, report["warnings"])
                 counts = _count_secrets(secrets_objects.Cluster(node.client), report["warnings"])
         _check_losses({} if accept_loss else previous["secrets"], counts, settings.max_key_loss_percent)
-        report.update(last_passed=int(time.time()), secrets=counts)
+        report.update({"last_passed": int(time.time()), "secrets": counts})
     except BusyError:
         raise
     except CustodesError as error:
-        report.update(result=DAMAGED if isinstance(error, ContentError) else FAILED, problem=str(error))
+        report.update({"result": DAMAGED if isinstance(error, ContentError) else FAILED, "problem": str(error)})
     report["seconds"] = round(time.monotonic() - started)
     if snapshot:
         _publish(settings.stores, snapshot, report)
@@ -196,19 +210,19 @@ def _check_losses(previous: Mapping[str, int], counts: Mapping[str, int], max_pe
         )
 
 
-def _publish(stores: Sequence[Store], snapshot: FetchResult, report: dict[str, Any]) -> None:
+def _publish(stores: Sequence[Store], snapshot: FetchResult, report: Report) -> None:
     result = {name: report[name] for name in ("result", "seconds", "problem")}
     result.update(format=manifests.FORMAT, tested_at=report["started"], sha256=snapshot.to_dict()["sha256"])
     for store in stores:
         try:
             with isolate_store(store):
                 if any(entry.name == report["snapshot"] for entry in store.list_snapshots()):
-                    store.write_manifest(get_restore_test_name(report["snapshot"]), result)
+                    store.write_manifest(get_restore_test_name(snapshot.copy.entry.name), result)
         except CustodesError as error:
             report["warnings"].append(f"The result was not stored in {store.label}: {error}")
 
 
-def render_metrics(report: Mapping[str, Any]) -> str:
+def render_metrics(report: Report) -> str:
     """Return the content of the metrics file."""
     results = [({"result": name}, name == report["result"]) for name in RESULTS]
     families: list[textfile.Family] = [

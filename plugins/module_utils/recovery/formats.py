@@ -10,11 +10,12 @@ from __future__ import annotations
 
 from datetime import datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from ..base.files import damaged_file_error, read_json, read_own_json
 from ..base.formats import check_format
 from ..base.untrusted import DataError, check_types
+from .record import RecoveryRecord
 
 JOURNAL_FORMAT, RECORD_FORMAT = 1, 1
 _JOURNAL_FIELDS = ("format", "started_at", "last_at", "runs", "steps")
@@ -41,7 +42,7 @@ def read_journal(path: Path) -> dict[str, Any]:
     return journal
 
 
-def read_record(path: Path) -> dict[str, Any]:
+def read_record(path: Path) -> RecoveryRecord:
     """Return a record that has ``restore`` and ``cluster_id``. Raises FileNotFoundError and FileError."""
     record = read_json(path)
     check_format(record, path, RECORD_FORMAT)
@@ -53,4 +54,4 @@ def read_record(path: Path) -> dict[str, Any]:
         states = [_EARLIER_RESTORE_STEPS.get(step.get("name")) for step in record.get("steps") or ()]
         record["restore"] = next(filter(None, reversed(states)), None)
         record.setdefault("cluster_id", ((record.get("snapshot") or {}).get("manifest") or {}).get("cluster_id"))
-    return record
+    return cast("RecoveryRecord", record)

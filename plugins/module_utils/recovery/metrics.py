@@ -5,13 +5,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
-
 from ..base import textfile
+from .record import RecoveryRecord
 
 
-def render_metrics(record: Mapping[str, Any], finished_at: float) -> str:
+def render_metrics(record: RecoveryRecord, finished_at: float) -> str:
     """Return the metrics of a recovery record in the Prometheus text format. `finished_at` is a Unix time."""
     # The node distinguishes the files of several clusters on one controller.
     labels = {"result": record["status"], "node": min(record["nodes"], default="")}

@@ -16,7 +16,8 @@ from ..base import charts
 from ..base.charts import Bar, duration
 from ..base.page import Page, svg_markup
 from ..snapshot.manifest import Manifest
-from .report import RECOVERED, list_other_safety_snapshots, step_detail, verdict
+from .record import CanaryRead, RecoveryRecord, Step
+from .report import RECOVERED, get_objective, list_other_safety_snapshots, step_detail, verdict
 
 REDUNDANCY_STEP = "Tolerates the loss of a node"
 """Name of the step that waits until the cluster tolerates the loss of a node."""
@@ -26,17 +27,15 @@ MAX_ROWS = 200
 _LABEL_WIDTH, _MAX_LABEL_LENGTH = 290, 38
 """Width of the timeline's labels, and their maximum length in characters."""
 
-Record = Mapping[str, Any]
 
-
-def html(record: Record, directory: str) -> str:
+def html(record: RecoveryRecord, directory: str) -> str:
     """Return the page.
 
     Args:
         record: the record, as returned by `report.build_record`.
         directory: directory of the recovery. The next run needs it.
     """
-    manifest: Manifest = record["snapshot"]["manifest"] or Manifest()
+    manifest = record["snapshot"]["manifest"] or {}
     dynamic = [secret for secret in record["secrets"] if _is_dynamic(record, secret)]
     cluster = manifest.get("cluster_name") or "an unnamed cluster"
     warnings = _collect_warnings(record, manifest)
@@ -64,7 +63,7 @@ def html(record: Record, directory: str) -> str:
     )
 
 
-def _build_objective_rows(record: Record) -> list[dict[str, Any]]:
+def _build_objective_rows(record: RecoveryRecord) -> list[dict[str, Any]]:
     rows = [
         (
             "Recovery time (RTO)",
@@ -81,12 +80,13 @@ def _build_objective_rows(record: Record) -> list[dict[str, Any]]:
         {
             "name": name,
             "description": description,
-            "measured": record[f"{key}_seconds"],
-            "limit": record[f"{key}_objective_seconds"],
-            "verdict": {True: "passed", False: "failed", None: "skipped"}[record[f"{key}_met"]],
+            "measured": measured,
+            "limit": limit,
+            "verdict": {True: "passed", False: "failed", None: "skipped"}[met],
             "text": verdict(record, key),
         }
         for name, description, key in rows
+        for measured, limit, met in [get_objective(record, key)]
     ]
     end_times = [_get_end_offset(record, step) for step in record["steps"] if step["name"] == REDUNDANCY_STEP]
     verdicts = {True: ("passed", "yes"), False: ("aborted", "not yet"), None: ("skipped", "not known")}
@@ -104,14 +104,14 @@ def _build_objective_rows(record: Record) -> list[dict[str, Any]]:
     return [*table, row]
 
 
-def _describe_snapshot_age(record: Record) -> str:
+def _describe_snapshot_age(record: RecoveryRecord) -> str:
     if record["rpo_seconds"] is not None:
         return f"The snapshot was {duration(record['rpo_seconds'])} old."
     rpo_verdict = verdict(record, "rpo")
     return f"The age of the snapshot is {rpo_verdict if rpo_verdict.startswith('not known') else 'not known'}."
 
 
-def _collect_warnings(record: Record, manifest: Manifest) -> list[str]:
+def _collect_warnings(record: RecoveryRecord, manifest: Manifest) -> list[str]:
     messages = list(record["required_actions"])
     if record["rto_met"] is False:
         messages.append("The recovery time objective was missed.")
@@ -136,7 +136,7 @@ def _collect_warnings(record: Record, manifest: Manifest) -> list[str]:
     return _limit_messages(messages)
 
 
-def _list_skipped_checks(record: Record, dynamic: Sequence[Record]) -> list[str]:
+def _list_skipped_checks(record: RecoveryRecord, dynamic: Sequence[CanaryRead]) -> list[str]:
     unchecked = [check for check in record["checks"] if check["result"] == "not checked"]
     messages = [f"Not checked: {check['name']} ({check['detail']})" for check in unchecked]
     messages += [f"Not checked: {subject}" for subject in record["postcheck"]["unchecked"]]
@@ -153,7 +153,7 @@ def _limit_messages(messages: list[str]) -> list[str]:
     return [*messages[:MAX_ROWS], f"And {omitted} more. See the JSON record."] if omitted > 0 else messages
 
 
-def _explain_no_dynamic_canaries(record: Record) -> str:
+def _explain_no_dynamic_canaries(record: RecoveryRecord) -> str:
     if record["dynamic_canaries"]:
         return f"The dynamic canaries were not issued: {', '.join(map(str, record['dynamic_canaries']))}."
     if record["status"] == RECOVERED:
@@ -162,20 +162,20 @@ def _explain_no_dynamic_canaries(record: Record) -> str:
     return "The playbook failed before it issued any dynamic canary (vault_recovery_dynamic_canaries)."
 
 
-def _is_dynamic(record: Record, secret: Record) -> bool:
+def _is_dynamic(record: RecoveryRecord, secret: CanaryRead) -> bool:
     # The result of a failed read has no kind, so also look for the path in the list of dynamic canaries.
     return secret.get("kind") == "dynamic" or secret["path"] in [path.strip("/") for path in record["dynamic_canaries"]]
 
 
-def _find_step_problems(record: Record) -> Iterable[tuple[Record, str]]:
+def _find_step_problems(record: RecoveryRecord) -> Iterable[tuple[Step, str]]:
     return ((step, step["detail"]["problem"]) for step in record["steps"] if step["detail"].get("problem"))
 
 
-def _format_rejection(rejected: Record) -> str:
+def _format_rejection(rejected: Mapping[str, str]) -> str:
     return f"{rejected['path']}: {rejected['problem']}"
 
 
-def _build_snapshot_rows(record: Record, manifest: Manifest) -> list[tuple[str, str]]:
+def _build_snapshot_rows(record: RecoveryRecord, manifest: Manifest) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
     if not snapshot["path"]:
         return []
@@ -198,7 +198,7 @@ def _build_snapshot_rows(record: Record, manifest: Manifest) -> list[tuple[str, 
     return [(name, str(value)) for name, value in rows if value is not None]
 
 
-def _build_canary_matrix(secrets: Sequence[Record]) -> dict[str, Any]:
+def _build_canary_matrix(secrets: Sequence[CanaryRead]) -> dict[str, Any]:
     """Return the static canaries as rows, with a cell for each node."""
     nodes = list(dict.fromkeys(secret["node"] for secret in secrets))
     by_path = {path: list(group) for path, group in groupby(sorted(secrets, key=_get_path), key=_get_path)}
@@ -216,11 +216,11 @@ def _build_canary_matrix(secrets: Sequence[Record]) -> dict[str, Any]:
     return {"nodes": nodes[:MAX_ROWS], "rows": rows, "truncated": max(len(by_path), len(nodes)) > MAX_ROWS}
 
 
-def _get_path(secret: Record) -> str:
+def _get_path(secret: CanaryRead) -> str:
     return str(secret["path"])
 
 
-def _build_step_rows(record: Record) -> list[dict[str, Any]]:
+def _build_step_rows(record: RecoveryRecord) -> list[dict[str, Any]]:
     return [
         {
             "name": step["name"],
@@ -233,7 +233,7 @@ def _build_step_rows(record: Record) -> list[dict[str, Any]]:
     ]
 
 
-def _draw_timeline(record: Record) -> str:
+def _draw_timeline(record: RecoveryRecord) -> str:
     bars, end, run = list[Bar](), 0.0, 1
     for step in record["steps"][:MAX_ROWS]:
         begin = _get_offset(record, step["started_at"])
@@ -263,12 +263,12 @@ def _make_bar(name: str, begin: float, end: float, kind: str) -> Bar:
     return Bar(label, begin, end, kind, f"{name}: {duration(end - begin)}")
 
 
-def _get_offset(record: Record, timestamp: str) -> float:
+def _get_offset(record: RecoveryRecord, timestamp: str) -> float:
     """Return the seconds from the start of the first run to a timestamp in the record."""
     return (datetime.fromisoformat(timestamp) - datetime.fromisoformat(record["started_at"])).total_seconds()
 
 
-def _get_end_offset(record: Record, step: Record) -> float:
+def _get_end_offset(record: RecoveryRecord, step: Step) -> float:
     return _get_offset(record, step["started_at"]) + float(step["seconds"])
 
 

@@ -5,14 +5,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from datetime import datetime
-from typing import Any
 
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.passport import get_passport
+from ..vault.health import NodeState
 from .origin import NOT_CHECKED
 from .preflight import Plan, PlanInputs
+from .record import RecoveryRecord
 from .report import duration
 
 READ_TIMEOUT = 30
@@ -49,7 +50,7 @@ def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime) -> list[str]:
     return [*lines, "Plan:", *(f"  {number}. {step}" for number, step in enumerate(plan.steps, 1))]
 
 
-def describe_recovered(record: Mapping[str, Any], now: datetime) -> list[str]:
+def describe_recovered(record: RecoveryRecord, now: datetime) -> list[str]:
     """Return the message for an operator who reruns the completed recovery described by this record."""
     message = (
         f"Nothing to do: this cluster was recovered from this snapshot {_format_age(record['finished_at'], now)} ago, "
@@ -82,7 +83,7 @@ def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]
         yield f"Skipped snapshot {rejection['name']}: {rejection['problem']}"
 
 
-def _describe_server(node: Mapping[str, Any]) -> str:
+def _describe_server(node: NodeState) -> str:
     return " ".join(filter(None, [node["product"], node["version"]])) or "unknown version"
 
 

@@ -29,6 +29,7 @@ from .formats import read_record
 from .journal import ABANDONED_AFTER, INIT_FILE, Journal
 from .plan_summary import describe_plan, describe_recovered
 from .preflight import INITIALIZE, NOTHING, PlanInputs, plan
+from .record import RecoveryRecord
 from .report import RECOVERED
 
 
@@ -138,7 +139,7 @@ def plan_recovery(
     }
 
 
-def _find_recent_record(directory: Path, snapshot: ChosenSnapshot, now: datetime) -> dict[str, Any]:
+def _find_recent_record(directory: Path, snapshot: ChosenSnapshot, now: datetime) -> RecoveryRecord:
     """Return the record of the last restore if it was recent, succeeded and used this snapshot, or an empty dict."""
     sha256 = snapshot.get("sha256") or (snapshot.get("manifest") or {}).get("sha256")
     # A damaged record, or one of a later release, must not prevent a recovery.

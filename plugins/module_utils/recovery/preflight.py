@@ -14,6 +14,7 @@ from ..snapshot.manifest import known_product, known_seal_type
 from ..snapshot.passport import get_passport
 from ..vault import generate_root
 from ..vault.cluster_name import choose_name
+from ..vault.health import NodeState
 from ..vault.products import common_product, parse_version, serves_reads_on_standby
 from .origin import FAILED, NOT_CHECKED, PASSED
 from .requirements import check_seal, check_space, check_version, login_problems, seal_startup_advice
@@ -67,7 +68,7 @@ class PlanInputs:
         recovered_cluster_id: ID of the cluster, if a recent recovery from this snapshot has already succeeded.
     """
 
-    nodes: Sequence[Mapping[str, Any]]
+    nodes: Sequence[NodeState]
     snapshot: ChosenSnapshot
     temporary_token_valid: bool | None = None
     has_init_file: bool = False
@@ -137,7 +138,7 @@ def plan(inputs: PlanInputs) -> Plan:
         checks.append({"name": name, "result": result, "detail": "; ".join(failed) or skip_reason or passed})
 
     nodes = inputs.nodes
-    problems += [node["replication_problem"] for node in nodes if node.get("replication_problem")][:1]
+    problems += [text for node in nodes if (text := node.get("replication_problem"))][:1]
     passport = get_passport(inputs.snapshot)
     newest_version = max(passport["versions"], key=parse_version, default=None)
     manifest = inputs.snapshot.get("manifest") or {"vault_version": newest_version}
@@ -254,7 +255,7 @@ def _is_recovered(inputs: PlanInputs) -> bool:
     return all(node["serving"] and node["cluster_id"] == expected_id for node in inputs.nodes)
 
 
-def _reads_on_standby(node: Mapping[str, Any]) -> bool:
+def _reads_on_standby(node: NodeState) -> bool:
     """Return whether the node, as a standby, would serve reads with the mounts from before the restore.
 
     The result is False for a Shamir seal: such a node joins after the restore, so it has only the restored mounts.
@@ -262,11 +263,11 @@ def _reads_on_standby(node: Mapping[str, Any]) -> bool:
     return (node["seal"] or {}).get("type") != "shamir" and serves_reads_on_standby(node["product"], node["version"])
 
 
-def _get_cluster_ids(nodes: Sequence[Mapping[str, Any]]) -> set[str]:
+def _get_cluster_ids(nodes: Sequence[NodeState]) -> set[str]:
     return {str(node["cluster_id"]) for node in nodes if node["cluster_id"]}
 
 
-def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tuple[str | None, str | None]:
+def _choose_action(inputs: PlanInputs, nodes: Sequence[NodeState]) -> tuple[str | None, str | None]:
     """Return the action, or the reason for the refusal."""
     initialized = [node for node in nodes if node["initialized"]]
     if not initialized:
@@ -370,7 +371,7 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
     )
 
 
-def _explain_self_initialization(node: Mapping[str, Any]) -> str:
+def _explain_self_initialization(node: NodeState) -> str:
     seal = node["seal"] or {}
     if not (seal.get("recovery_seal") and seal.get("shares") == 0):
         return ""

@@ -20,6 +20,7 @@ from ..base.service_paths import make_work_directory
 from .diagnosis import explain_failure
 from .journal import Journal
 from .page import html
+from .record import RecoveryRecord
 from .report import RECOVERED, RunResult, build_record, markdown, summary_lines
 
 CANARY_STEP = "Read the canaries on every node"
@@ -188,7 +189,7 @@ class Recovery:
             "these options: it continues from the last step in the journal."
         )
 
-    def _write_page(self, page: Path, record: Mapping[str, Any]) -> str | None:
+    def _write_page(self, page: Path, record: RecoveryRecord) -> str | None:
         """Write the record as an HTML page. Returns the reason if it fails, otherwise None."""
         try:
             text = html(record, str(self.directory))

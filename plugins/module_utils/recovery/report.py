@@ -19,6 +19,7 @@ from ..snapshot.manifest import known_product
 from ..vault.products import VAULT, name_product
 from .formats import RECORD_FORMAT
 from .journal import Journal
+from .record import PostcheckResult, RecoveryRecord, Step
 
 RECOVERED, FAILED = "recovered", "failed"
 RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
@@ -26,8 +27,6 @@ LOST_WINDOW = (
     "Access that was withdrawn after the snapshot is valid again. Next, run the playbook "
     "custodes.security_dr.review_lost_window. See docs/runbooks/disasters/lost-window.md."
 )
-SNAPSHOT_FIELDS = ("path", "store", "taken_at", "index", "sha256", "size", "manifest", "restore_test")
-"""Fields of the snapshot in the record."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +50,7 @@ class RunResult:
     versions: Mapping[str, Any] = field(default_factory=dict)
 
 
-def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict[str, Any]:
+def build_record(journal: Journal, run_result: RunResult, now: datetime) -> RecoveryRecord:
     """Return the record of a recovery whose run ends now."""
     data = journal.data
     started = datetime.fromisoformat(data["started_at"])
@@ -69,6 +68,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
     rpo_objective = run_result.rpo_objective
     restored = recovered or journal.restore == "done"
     product = data.get("product") or known_product(snapshot.get("manifest") or {}) or VAULT
+    steps: list[Step] = data["steps"]
     server = ", ".join(data.get("server_versions") or [])
     return {
         "format": RECORD_FORMAT,
@@ -83,7 +83,16 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
         "runs": data["runs"],
         "operator": f"{user_name()}@{platform.node()}",
         "versions": {**run_result.versions, **({"server": server} if server else {})},
-        "snapshot": {name: snapshot.get(name) for name in SNAPSHOT_FIELDS},
+        "snapshot": {
+            "path": snapshot.get("path"),
+            "store": snapshot.get("store"),
+            "taken_at": snapshot.get("taken_at"),
+            "index": snapshot.get("index"),
+            "sha256": snapshot.get("sha256"),
+            "size": snapshot.get("size"),
+            "manifest": snapshot.get("manifest"),
+            "restore_test": snapshot.get("restore_test"),
+        },
         "rejected_snapshots": [_describe_rejection(rejection) for rejection in snapshot.get("rejected") or []],
         "safety_snapshot": data.get("safety_snapshot"),
         "restore": journal.restore,
@@ -97,14 +106,14 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
         "checks": data.get("checks") or [],
         "required_actions": [name_product(message, product) for message in _list_actions(data)],
         "risks": data.get("risks") or [],
-        "postcheck": data.get("postcheck") or {"problems": [], "unchecked": [], "leases": []},
+        "postcheck": data.get("postcheck") or PostcheckResult(problems=[], unchecked=[], leases=[]),
         "secrets": data.get("secrets") or [],
         "dynamic_canaries": data.get("dynamic_canaries") or [],
-        "steps": [{**step, "detail": with_earlier_keys(step["detail"], STEP_DETAILS)} for step in data["steps"]],
+        "steps": [{**step, "detail": with_earlier_keys(step["detail"], STEP_DETAILS)} for step in steps],
     }
 
 
-def list_other_safety_snapshots(record: Mapping[str, Any]) -> list[str]:
+def list_other_safety_snapshots(record: RecoveryRecord) -> list[str]:
     """Return the safety snapshots other than ``safety_snapshot``, oldest first. Each run takes its own."""
     paths = (step["detail"].get("safety_snapshot") for step in record["steps"])
     return [path for path in paths if path and path != record["safety_snapshot"]]
@@ -132,7 +141,7 @@ def duration(seconds: float | None) -> str:
     return f"{hours} h {minutes} min" if hours else f"{minutes} min {rest} s"
 
 
-def step_detail(step: Mapping[str, Any]) -> str:
+def step_detail(step: Step) -> str:
     """Return the details of a step as text. Empty values are omitted."""
     detail = step["detail"]
     names = [name for name, value in detail.items() if value and STEP_DETAILS.get(name) not in detail]
@@ -145,14 +154,21 @@ def _format_value(value: object) -> str:
     return duration(value) if isinstance(value, float) else str(value)
 
 
-def _find_problem_steps(record: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+def _find_problem_steps(record: RecoveryRecord) -> list[Step]:
     """Return the steps that had a problem but did not fail the recovery."""
     return [step for step in record["steps"] if step["detail"].get("problem")]
 
 
-def verdict(record: Mapping[str, Any], name: str) -> str:
+def get_objective(record: RecoveryRecord, name: str) -> tuple[float | None, float | None, bool | None]:
+    """Return the measured seconds, the limit, and whether the objective (``rto`` or ``rpo``) was met."""
+    if name == "rto":
+        return record["rto_seconds"], record["rto_objective_seconds"], record["rto_met"]
+    return record["rpo_seconds"], record["rpo_objective_seconds"], record["rpo_met"]
+
+
+def verdict(record: RecoveryRecord, name: str) -> str:
     """Return text that says whether an objective (``rto`` or ``rpo``) was met. All report formats use this text."""
-    measured, met = record[f"{name}_seconds"], record[f"{name}_met"]
+    measured, _limit, met = get_objective(record, name)
     if met is not None:
         return "met" if met else "missed" if measured is not None else "missed, not readable yet"
     snapshot = record["snapshot"]
@@ -163,9 +179,9 @@ def verdict(record: Mapping[str, Any], name: str) -> str:
     return "no objective" if record["rpo_objective_seconds"] is None else "not restored"
 
 
-def _format_measurement(record: Mapping[str, Any], name: str) -> str:
+def _format_measurement(record: RecoveryRecord, name: str) -> str:
     """Return the measured time with its objective and the verdict."""
-    measured, objective = record[f"{name}_seconds"], record[f"{name}_objective_seconds"]
+    measured, objective, _met = get_objective(record, name)
     outcome = verdict(record, name).replace("missed", "MISSED")
     limit = "" if objective is None else f"objective {duration(objective)}"
     if measured is None:
@@ -187,7 +203,7 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
     return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]
 
 
-def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
+def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
     actions = record["required_actions"]
     caveat = ", ACTION REQUIRED" if actions else ", not fully checked" if record["postcheck"]["unchecked"] else ""
@@ -222,7 +238,7 @@ def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
     return rows
 
 
-def summary_lines(record: Mapping[str, Any]) -> list[str]:
+def summary_lines(record: RecoveryRecord) -> list[str]:
     """Return the record as a table for the terminal."""
     width = max([42, *(len(step["name"]) for step in record["steps"])])
     lines = [f"{'Step':<{width}} {'seconds':>8}"]
@@ -238,7 +254,7 @@ def summary_lines(record: Mapping[str, Any]) -> list[str]:
     return [escape_line(" ".join(line.splitlines())) for line in lines]
 
 
-def markdown(record: Mapping[str, Any]) -> str:
+def markdown(record: RecoveryRecord) -> str:
     """Return the record as a Markdown page for the incident records."""
     title = escape_markdown(f"{record['product']} recovery of {record['started_at']}")
     lines = [f"# {title}", "", "| | |", "| --- | --- |"]

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple, Optional
+from typing import NamedTuple, Optional
 
 from ..snapshot.manifest import Manifest, known_product
 from ..vault.auth import METHODS
+from ..vault.health import NodeState
 from ..vault.products import COMPATIBLE_PRODUCTS, OPENBAO, VAULT, parse_version
 
 FREE_SPACE_FACTOR = 3
@@ -22,7 +23,7 @@ During a restore, the disk holds the restored database, the uploaded snapshot an
 NO_ANSWER = "no node is responding"
 UNKNOWN_SEAL = "an auto-unseal"
 
-Nodes = Sequence[Mapping[str, Any]]
+Nodes = Sequence[NodeState]
 """Health of the nodes that respond, as returned by `NodeHealth.to_dict`."""
 
 
@@ -86,7 +87,7 @@ def check_seal(nodes: Nodes, snapshot_seal: Optional[str]) -> Check:
             name, [f"Cannot read sys/seal-status at {unread}: check the node's log, and each proxy before it."]
         )
     # Vault up to 1.14 and OpenBao up to 2.3 report that they use auto-unseal, but do not report the seal type.
-    node_seals = {str(node["seal"].get("type") or UNKNOWN_SEAL) for node in nodes}
+    node_seals = {str((node["seal"] or {}).get("type") or UNKNOWN_SEAL) for node in nodes}
     known_seals = node_seals - {UNKNOWN_SEAL}
     if len(known_seals) > 1 or (UNKNOWN_SEAL in node_seals and "shamir" in node_seals):
         types = ", ".join(sorted(node_seals))

@@ -20,7 +20,7 @@ from ..base.errors import (
     VaultUnreachableError,
 )
 from .client import VaultClient
-from .health import CANNOT_DECRYPT, PERMANENT_NON_VOTERS, NodeHealth, read_autopilot, read_health, read_peers
+from .health import CANNOT_DECRYPT, PERMANENT_NON_VOTERS, Autopilot, NodeHealth, read_autopilot, read_health, read_peers
 
 GOALS = ("reachable", "unsealed", "serving", "redundant")
 """States to wait for, from the weakest to the strongest. The vault_cluster_info module documents them."""
@@ -46,7 +46,7 @@ class ClusterState:
 
     nodes: list[NodeHealth]
     peers: Optional[list[dict[str, Any]]] = None
-    autopilot: Optional[dict[str, Any]] = None
+    autopilot: Optional[Autopilot] = None
     waiting_for: list[str] = field(default_factory=list)
     config_errors: dict[str, str] = field(default_factory=dict)
 

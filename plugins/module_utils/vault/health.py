@@ -10,7 +10,7 @@ sys/storage/raft/configuration. Vault 1.14, Vault 1.21 and OpenBao return differ
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass
-from typing import Any, Optional
+from typing import Any, Optional, TypedDict, cast
 
 from ..base.errors import VaultApiError, VaultError, VaultUnreachableError
 from .client import VaultClient
@@ -41,6 +41,67 @@ SERVING = frozenset({200, 429, 473})
 """Status codes of a node that serves requests for secrets, directly or through the active node."""
 
 
+class Seal(TypedDict, total=False):
+    """The seal status of a node."""
+
+    type: str | None
+    recovery_seal_type: str | None
+    storage_type: str | None
+    recovery_seal: bool | None
+    migration: bool | None
+    threshold: int | None
+    shares: int | None
+    progress: int | None
+
+
+class AutopilotServer(TypedDict):
+    """A node as Raft autopilot reports it."""
+
+    id: str
+    address: str | None
+    status: str | None
+    node_type: str | None
+    version: str | None
+    healthy: bool | None
+    last_index: int | None
+
+
+class Autopilot(TypedDict, total=False):
+    """The state of Raft autopilot."""
+
+    healthy: bool | None
+    failure_tolerance: int | None
+    leader: str | None
+    voters: list[str]
+    servers: list[AutopilotServer]
+
+
+class NodeState(TypedDict):
+    """`NodeHealth` as a module result."""
+
+    url: str
+    reachable: bool
+    serving: bool
+    problem: str | None
+    state: str | None
+    version: str | None
+    product: str | None
+    cluster_name: str | None
+    cluster_id: str | None
+    leader_address: str | None
+    replication_problem: str | None
+    initialized: bool | None
+    sealed: bool | None
+    standby: bool | None
+    removed_from_cluster: bool | None
+    is_leader: bool | None
+    http_status: int | None
+    raft_committed_index: int | None
+    raft_applied_index: int | None
+    seal: Seal | None
+    autopilot: Autopilot | None
+
+
 @dataclass(frozen=True)
 class NodeHealth:
     """State of a node.
@@ -65,8 +126,8 @@ class NodeHealth:
     is_leader: Optional[bool] = None
     raft_committed_index: Optional[int] = None
     raft_applied_index: Optional[int] = None
-    seal: Optional[dict[str, Any]] = None
-    autopilot: Optional[dict[str, Any]] = None
+    seal: Optional[Seal] = None
+    autopilot: Optional[Autopilot] = None
     replication_problem: Optional[str] = None
 
     @property
@@ -75,9 +136,9 @@ class NodeHealth:
         # The listener of the active node may redact its own address.
         return self.http_status == 200 or (self.http_status in SERVING and bool(self.leader_address))
 
-    def to_dict(self) -> dict[str, Any]:
+    def to_dict(self) -> NodeState:
         """Return the state as a module result."""
-        return {**asdict(self), "serving": self.serving}
+        return cast("NodeState", {**asdict(self), "serving": self.serving})
 
 
 def read_health(client: VaultClient) -> NodeHealth:
@@ -162,7 +223,7 @@ def _read_seal_status(client: VaultClient) -> dict[str, Any]:
         return {}
 
 
-def _parse_seal_status(response: dict[str, Any]) -> Optional[dict[str, Any]]:
+def _parse_seal_status(response: dict[str, Any]) -> Optional[Seal]:
     if not response:
         return None
     return {
@@ -177,7 +238,7 @@ def _parse_seal_status(response: dict[str, Any]) -> Optional[dict[str, Any]]:
     }
 
 
-def read_autopilot(client: VaultClient) -> Optional[dict[str, Any]]:
+def read_autopilot(client: VaultClient) -> Optional[Autopilot]:
     """Return the state of Raft autopilot, or None if the token cannot read it or the version does not have it."""
     try:
         response = client.get_optional("sys/storage/raft/autopilot/state")

@@ -13,10 +13,10 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.record import RecordedSnapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
     FAILED,
     RECOVERED,
-    SNAPSHOT_FIELDS,
     RunResult,
     build_record,
     duration,
@@ -65,7 +65,7 @@ def make_record(
 
 def test_record_has_all_fields() -> None:
     result = make_record()
-    assert result["snapshot"] == {name: DATA["snapshot"][name] for name in SNAPSHOT_FIELDS}
+    assert result["snapshot"] == {name: DATA["snapshot"][name] for name in RecordedSnapshot.__annotations__}
     assert result["rejected_snapshots"] == [{"path": "/backups/newer.snap", "problem": "it is cut | short"}]
     assert result["operator"] == f"{getpass.getuser()}@{platform.node()}"
     assert result["finished_at"] == "2026-11-24T03:01:00.000+00:00"

@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import (
+    NodeHealth,
+    NodeState,
     read_autopilot,
     read_health,
     read_peers,
@@ -229,3 +231,7 @@ def test_error_page_of_a_proxy_is_not_the_state_of_a_node(
     for path in paths:
         vault.clear("GET", f"sys/{path}", URL).on("GET", f"sys/{path}", b"no healthy upstream", status, at=URL)
     assert not read_health(vault.client()).reachable
+
+
+def test_type_of_the_module_result_has_every_field():
+    assert set(NodeHealth(URL, reachable=False).to_dict()) == set(NodeState.__annotations__)

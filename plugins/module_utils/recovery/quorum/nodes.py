@@ -12,6 +12,8 @@ from ipaddress import ip_address
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ...vault.health import NodeState
+
 
 @dataclass(frozen=True)
 class Node:
@@ -30,7 +32,7 @@ class Node:
     url: str
     connected: bool
     data: Mapping[str, Any]
-    health: Mapping[str, Any]
+    health: NodeState
     node_id: str = ""
 
     @property

@@ -1,0 +1,70 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The fields of a drill record, as in docs/reference/schemas/drill-record.schema.json."""
+
+from __future__ import annotations
+
+from typing import Any, TypedDict
+
+
+class Objective(TypedDict):
+    """The limit for the measurement of a drill part."""
+
+    description: str
+    unit: str
+    maximum: float
+
+
+class Part(TypedDict):
+    """A drill part. ``finished_at`` is None only in the journal."""
+
+    name: str
+    title: str
+    started_at: str
+    verdict: str
+    finished_at: str | None
+    objective: Objective
+    measured: float | None
+    measurements: dict[str, Any]
+    fault: dict[str, Any] | None
+    evidence: list[str]
+    deviations: list[str]
+
+
+class Finding(TypedDict):
+    """A problem that stays in every record until somebody closes it."""
+
+    id: str
+    part: str
+    text: str
+    owner: str
+    due: str
+    status: str
+    first_seen_in: str
+    closed: dict[str, str] | None
+
+
+class DrillRecord(TypedDict, total=False):
+    """A record after `earlier.upgrade`, or the journal, which lacks the fields from ``finished_at`` on."""
+
+    schema_version: int
+    id: str
+    mode: str
+    operator: str
+    reason: str
+    environment: str
+    window: str
+    started_at: str
+    scope: list[str]
+    versions: dict[str, str]
+    parts: list[Part]
+    findings: list[Finding]
+    pending_result: dict[str, Any]
+    finished_at: str
+    outcome: str
+    verdict: str
+    sha256: str
+    abort_reason: str | None
+    previous: dict[str, str] | None
+    signature: dict[str, str] | None
