@@ -10,7 +10,7 @@
 # log_pipeline_wait  seconds to wait for the line. Default: 30.
 # log_pipeline_query_host  the host that queries the backends. Default: localhost, the controller.
 #
-# The playbook writes one log line per host, and changes nothing else. If a line is missing, see docs/guides/log-markers.md.
+# The playbook writes one log line per host, and changes nothing else. If a line is missing, see docs/guides/logs.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

@@ -43,7 +43,7 @@ options:
     description:
       - Rules that remove secrets from every line before it is queued. The built-in rules are V(vault_token),
         V(aws_key), V(authorization), V(jwt), V(url_password), V(key_value) and V(private_key). V(all) selects them all.
-      - Your own rule is a dictionary with C(name) and C(pattern). C(docs/guides/log-inputs-and-filters.md) describes
+      - Your own rule is a dictionary with C(name) and C(pattern). C(docs/reference/log-limits.md) describes
         the supported regular expressions.
     type: list
     elements: raw

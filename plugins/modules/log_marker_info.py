@@ -184,7 +184,7 @@ def _search(module: SecurityDrModule) -> dict[str, Any]:
         )
         module.fail_json(
             msg=f"{', '.join(missing)} did not return the line {marker} within {options['wait']:g} seconds. {reasons} "
-            "Read the shipper's log on the host (journalctl -u fluent-bit), and see docs/guides/log-markers.md.",
+            "Read the shipper's log on the host (journalctl -u fluent-bit), and see docs/guides/logs.md.",
             error_type="LogsError",
             backends=results,
             summary=summary,

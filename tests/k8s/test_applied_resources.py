@@ -50,7 +50,7 @@ def assert_kubectl_applies(kubernetes: Kubernetes, manifest: Path) -> None:
 
 
 def test_config_map_of_fluent_bit(kubernetes: Kubernetes, tmp_path: Path) -> None:
-    variables, name = read_example("log-pipeline.md")
+    variables, name = read_example("logs.md")
     manifest, path = tmp_path / "manifest.yml", "/api/v1/namespaces/logging/configmaps/fluent-bit-config"
     variables["fluent_bit_manifest"] = str(manifest)
     kubernetes.send("POST", "/api/v1/namespaces", {"metadata": {"name": "logging"}})

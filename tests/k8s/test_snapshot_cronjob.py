@@ -152,7 +152,7 @@ def test_kustomize_applies_all_rendered_manifests(kubernetes: Kubernetes, tmp_pa
         "fluent_bit_manifest_apply": False,
     }
     environment = {**FEWER_FORKS, "PWD": str(tmp_path)}
-    for source in (("vault-snapshot-agent.md", "Vault on Kubernetes"), ("log-pipeline.md",), ("monitoring.md",)):
+    for source in (("vault-snapshot-agent.md", "Vault on Kubernetes"), ("logs.md",), ("monitoring.md",)):
         variables, name = read_example(*source)
         written = Playbook(variables, tmp_path / "run", None, name, environment).run(**overrides)
         assert written.rc == 0, written.output

@@ -6,7 +6,7 @@ fluent_bit_state: present
 fluent_bit_inputs:
   - type: journal
 
-# Two backends on separate infrastructure: {type: loki, host: …, port: …, token_env: LOKI_TOKEN}. docs/guides/log-pipeline.md has all options.
+# Two backends on separate infrastructure: {type: loki, host: …, port: …, token_env: LOKI_TOKEN}. docs/guides/logs.md has all options.
 fluent_bit_primary: {}
 fluent_bit_secondary: {}
 # Tokens and passwords, keyed by the name in token_env. Encrypt them with ansible-vault.
@@ -16,7 +16,7 @@ fluent_bit_indices: []
 
 # Rules that remove secrets from every line before it is queued: [all, {name: card, pattern: '\b[3-6]\d{15}\b'}].
 fluent_bit_redact: []
-# Your own parsers, filters and outputs: {filters: [{name: grep, exclude: log healthz}]}. docs/guides/log-inputs-and-filters.md describes both options.
+# Your own parsers, filters and outputs: {filters: [{name: grep, exclude: log healthz}]}. docs/guides/logs.md describes both options.
 fluent_bit_snippet: {}
 
 # Optional third copy in S3: {bucket: …, region: …}. Put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in fluent_bit_secrets.

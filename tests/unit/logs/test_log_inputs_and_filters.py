@@ -15,7 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import listeners, pipeline, redact
 from lab.pki import Authority
 
-GUIDE = (Path(__file__).resolve().parents[3] / "docs/guides/log-inputs-and-filters.md").read_text()
+ROOT = Path(__file__).resolve().parents[3]
+GUIDE = (ROOT / "docs/guides/logs.md").read_text()
 SYSLOG = {"type": "syslog", "framing": "newline"}
 SECRET = "hunter2"
 TOKEN = "Zq7" * 8
@@ -120,14 +121,18 @@ def test_an_output_keeps_its_own_options_and_gets_the_others(tmp_path: Path) -> 
 
 @pytest.mark.parametrize("config_format", ["yaml", "classic"])
 def test_the_examples_in_the_guide_are_valid(tmp_path: Path, config_format: str) -> None:
-    for text in re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL):
+    blocks = re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)
+    examples = [text for text in blocks if "fluent_bit_redact" in text or "fluent_bit_snippet" in text]
+    assert examples
+    for text in examples:
         example = {name.removeprefix("fluent_bit_"): value for name, value in yaml.safe_load(text).items()}
         changed = {"inputs": [{"type": "journal"}], **example, "manifest": "/a.yaml", "format": config_format}
         assert yaml.safe_load(configure(tmp_path, **changed)["config_map"])
 
 
-def test_the_guide_describes_every_option_and_rule() -> None:
-    assert [name for name in (*listeners.OPTIONS, *listeners.FRAMINGS, *redact.RULES) if f"`{name}`" not in GUIDE] == []
+def test_the_module_documents_every_option_and_rule() -> None:
+    documented = re.findall(r"[CV]\((\w+)\)", (ROOT / "plugins/doc_fragments/log_pipeline.py").read_text())
+    assert {*listeners.OPTIONS, *listeners.FRAMINGS, *redact.RULES} <= set(documented)
 
 
 def test_an_otlp_input_without_client_certificates_causes_a_warning(tmp_path: Path) -> None:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The examples in docs/guides/log-pipeline.md are valid, and the guide describes every option."""
+"""The examples in docs/guides/logs.md are valid, and the module documentation names every option."""
 
 from __future__ import annotations
 
@@ -22,8 +22,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.outputs 
 from tools.checkout import role_defaults
 
 ROOT = Path(__file__).resolve().parents[3]
-GUIDE = (ROOT / "docs/guides/log-pipeline.md").read_text()
-EXAMPLES: list[dict[str, Any]] = [yaml.safe_load(text) for text in re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)]
+GUIDE = (ROOT / "docs/guides/logs.md").read_text()
+BLOCKS: list[dict[str, Any]] = [yaml.safe_load(text) for text in re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)]
+EXAMPLES = [block for block in BLOCKS if "log_pipeline_backends" not in block]
+DOCUMENTED = set(re.findall(r"[CV]\((\w+)\)", (ROOT / "plugins/doc_fragments/log_pipeline.py").read_text()))
 SPECS = yaml.safe_load((ROOT / "roles/fluent_bit/meta/argument_specs.yml").read_text())["argument_specs"]["main"]
 DEFAULTS = role_defaults("fluent_bit")
 
@@ -48,10 +50,10 @@ def test_an_example_is_valid(example: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize("kind", ["input", "output"])
-def test_the_guide_describes_every_option(kind: str) -> None:
-    assert {name for name in pipeline._OPTIONS[kind] if f"`{name}`" not in GUIDE} == set()
+def test_the_module_documents_every_option(kind: str) -> None:
+    assert {name for name in pipeline._OPTIONS[kind] if name not in DOCUMENTED} == set()
 
 
 @pytest.mark.parametrize("names", [TYPES, INPUTS, tuple(PRESETS)])
-def test_the_guide_describes_every_type(names: tuple[str, ...]) -> None:
-    assert {name for name in names if f"`{name}`" not in GUIDE} == set()
+def test_the_module_documents_every_type(names: tuple[str, ...]) -> None:
+    assert {name for name in names if name not in DOCUMENTED} == set()
