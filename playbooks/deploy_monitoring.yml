@@ -4,11 +4,8 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_monitoring
 #
-# The playbook configures the hosts in these inventory groups:
-#   prometheus    a primary and a secondary server. See docs/guides/monitoring.md.
-#   alertmanager  see docs/guides/alert-routes.md.
-#   watchdog      see docs/guides/watchdog.md.
-#   vault_canary  see docs/guides/vault-canary.md.
+# The playbook configures the inventory groups prometheus (a primary and a secondary server), alertmanager, watchdog and vault_canary.
+# See docs/guides/monitoring.md.
 # If your groups have other names, set monitoring_hosts, monitoring_alertmanager_hosts, monitoring_watchdog_hosts and monitoring_canary_hosts with -e.
 #
 # If monitoring_rules_kubernetes_manifest is set, the playbook also writes the rules as a PrometheusRule.

@@ -9,7 +9,7 @@
 # alert_delivery_verify  receiver APIs to search for the alert, in the format of the `verify` option of alertmanager_delivery_test.
 # alert_delivery_peer_timeout  Alertmanager's --cluster.peer-timeout in seconds. Default: 15.
 #
-# With --check, the playbook only lists the receivers. See docs/guides/alert-routes.md.
+# With --check, the playbook only lists the receivers. See docs/guides/monitoring.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

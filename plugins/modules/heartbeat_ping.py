@@ -29,7 +29,7 @@ options:
   heartbeat:
     description:
       - Heartbeat with the key C(url), and optionally C(ca_cert), C(proxy) and C(report_failure).
-        See C(docs/guides/heartbeats.md).
+        See C(docs/guides/monitoring.md).
     type: dict
     required: true
   success:

@@ -19,7 +19,7 @@ from .processes import wait_for
 from .seed import enable_database, has_database
 from .vault import VaultCluster, audit_stanza
 
-GUIDE = ROOT / "docs" / "guides" / "vault-canary.md"
+GUIDE = ROOT / "docs" / "guides" / "monitoring.md"
 
 
 def enable_audit(cluster: VaultCluster, directory: Path) -> Path:

@@ -27,7 +27,7 @@ dr_drill_closed_findings: []
 dr_drill_metrics_file: ""
 # Webhook requests to send when a drill starts and ends: {start: {url: …, body: …}, end: {…}}. See docs/guides/drills.md.
 dr_drill_hooks: {}
-# Heartbeats to ping at the end, one for each mode: {rehearsal: {url: …}, drill: {url: …}}. See docs/guides/heartbeats.md.
+# Heartbeats to ping at the end, one for each mode: {rehearsal: {url: …}, drill: {url: …}}. See docs/guides/monitoring.md.
 dr_drill_heartbeats: {}
 # Key that signs the records: {method: ssh, key: …} or {method: vault_transit, key: …}. See docs/guides/drills.md#records.
 dr_drill_signature: {}

@@ -96,7 +96,7 @@ argument_specs:
         default: {}
       dr_drill_heartbeats:
         description:
-          - Heartbeats to ping at the end of a C(rehearsal) and of a C(drill). Each has C(url). See C(docs/guides/heartbeats.md).
+          - Heartbeats to ping at the end of a C(rehearsal) and of a C(drill). Each has C(url). See C(docs/guides/monitoring.md).
         type: dict
         no_log: true
         default: {}

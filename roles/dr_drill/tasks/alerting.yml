@@ -34,7 +34,7 @@
   ansible.builtin.fail:
     msg: >-
       DR_DRILL_TEST did not arrive at the {{ dr_drill_receiver.type }} receiver within {{ dr_drill_alerting_objective }} s, although Alertmanager accepted it.
-      {{ __dr_drill_delivery.problem }} Check Alertmanager's log and routes (docs/guides/alert-routes.md).
+      {{ __dr_drill_delivery.problem }} Check Alertmanager's log and routes (docs/guides/monitoring.md).
   when: not __dr_drill_rehearsal and not __dr_drill_delivery.arrived
 
 - name: Record the result of the alerting drill

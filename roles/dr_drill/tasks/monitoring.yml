@@ -71,7 +71,7 @@
       ansible.builtin.fail:
         msg: >-
           Alertmanager has the alert {{ dr_drill_monitoring_labels.alertname }}, but it did not arrive at the {{ dr_drill_receiver.type }} receiver within
-          {{ dr_drill_monitoring_objective }} s. {{ __dr_drill_delivery.problem }} Check Alertmanager's log and routes (docs/guides/alert-routes.md).
+          {{ dr_drill_monitoring_objective }} s. {{ __dr_drill_delivery.problem }} Check Alertmanager's log and routes (docs/guides/monitoring.md).
       when: not __dr_drill_delivery.arrived
 
     - name: Record the result of the monitoring drill

@@ -19,7 +19,7 @@ vault_canary_credential_path: ""
 # Log backends that must receive the audit log: [{name: primary, type: loki, url: …, token_credential: canary-loki}, …]
 vault_canary_audit_backends: []
 
-# Heartbeat to ping after each run: {url_credential: canary-heartbeat}. See docs/guides/heartbeats.md.
+# Heartbeat to ping after each run: {url_credential: canary-heartbeat}. See docs/guides/monitoring.md.
 vault_canary_heartbeat: {}
 # Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
 vault_canary_metrics_directory: /var/lib/prometheus/node-exporter

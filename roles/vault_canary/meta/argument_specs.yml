@@ -3,7 +3,7 @@ argument_specs:
   main:
     short_description: Check every minute that Vault serves requests
     description:
-      - Installs the agent and a systemd timer that runs C(custodes canary). C(docs/guides/vault-canary.md) describes the setup in Vault.
+      - Installs the agent and a systemd timer that runs C(custodes canary). C(docs/guides/monitoring.md) describes the setup in Vault.
     options:
       vault_canary_state:
         description: V(absent) removes the canary. It also removes the agent, unless another agent command is configured.
@@ -53,7 +53,7 @@ argument_specs:
         no_log: true
         default: []
       vault_canary_heartbeat:
-        description: "Heartbeat to ping after each run, such as C({url_credential: canary-heartbeat}). See C(docs/guides/heartbeats.md)."
+        description: "Heartbeat to ping after each run, such as C({url_credential: canary-heartbeat}). See C(docs/guides/monitoring.md)."
         type: dict
         no_log: true
         default: {}

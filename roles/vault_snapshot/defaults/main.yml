@@ -17,7 +17,7 @@ vault_snapshot_destinations:
 # Secrets, keyed by name. To use a secret in an option above, append _credential to the option name, as in
 # secret_key_credential: NAME. Keep the secrets in Ansible Vault.
 vault_snapshot_credentials: {}
-# Heartbeat to ping after each backup: {url_credential: NAME}. See docs/guides/heartbeats.md.
+# Heartbeat to ping after each backup: {url_credential: NAME}. See docs/guides/monitoring.md.
 vault_snapshot_heartbeat: {}
 
 # The timer starts at the same time on every node of the cluster, and only the leader takes the snapshot.

@@ -34,7 +34,7 @@ argument_specs:
         no_log: true
         default: {}
       vault_snapshot_heartbeat:
-        description: "Heartbeat to ping after each backup, such as C({url_credential: NAME}). See C(docs/guides/heartbeats.md)."
+        description: "Heartbeat to ping after each backup, such as C({url_credential: NAME}). See C(docs/guides/monitoring.md)."
         type: dict
         no_log: true
         default: {}

@@ -5,7 +5,7 @@ argument_specs:
     description:
       - Installs the agent and a systemd timer that runs C(custodes watchdog). The role needs only one task per host.
       - Use a host that does not share a failure domain with Prometheus and Alertmanager.
-      - C(docs/guides/watchdog.md) describes when the watchdog sends a notification.
+      - C(docs/guides/monitoring.md) describes when the watchdog sends a notification.
     options:
       watchdog_state:
         description: V(absent) removes the watchdog. It also removes the agent, unless another agent command is configured.

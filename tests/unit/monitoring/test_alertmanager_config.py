@@ -33,7 +33,7 @@ SECRETS = {
 }
 ROOT = Path(__file__).resolve().parents[3]
 RULES = ROOT / "roles/monitoring_rules/files/monitoring-health.rules.yml"
-GUIDE = ROOT / "docs/guides/alert-routes.md"
+GUIDE = ROOT / "docs/guides/monitoring.md"
 
 
 def build(secrets: Secrets | None = None, **overrides: Any) -> dict[str, Any]:
@@ -143,9 +143,9 @@ class AllSecrets(dict[str, str]):
 
 def test_examples_in_the_guide_are_valid() -> None:
     text = GUIDE.read_text()
-    block, *_others = re.findall(r"^```yaml\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
-    (play,) = yaml.safe_load(block)
-    options = {name.removeprefix("alertmanager_routes_"): value for name, value in play["roles"][0]["vars"].items()}
+    (block,) = re.findall(r"^```yaml\n# group_vars/alertmanager.yml\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
+    options = {name.removeprefix("alertmanager_routes_"): value for name, value in yaml.safe_load(block).items()}
+    del options["install"], options["peers"]
     examples = re.findall(r"^\|[^|]+\| `(\{type: .*?\})`", text, re.MULTILINE)
     assert len(examples) == 2
     example_receivers = {f"shown-{number}": yaml.safe_load(example) for number, example in enumerate(examples)}
