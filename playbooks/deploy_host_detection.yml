@@ -16,8 +16,7 @@
 #   host-detection-rollout.
 #
 # All other options are in roles/host_detection/defaults/main.yml. To remove host detection, set
-# host_detection_state=absent with -e. For alerts, see docs/guides/host-detection.md. For large fleets, see
-# docs/guides/host-detection-fleet.md.
+# host_detection_state=absent with -e. For alerts and large fleets, see docs/guides/host-detection.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

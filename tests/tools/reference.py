@@ -30,7 +30,7 @@ from lab.situations import SITUATIONS, read_rules
 from tools.checkout import ROOT
 
 LIST = ROOT / "docs" / "reference" / "contents.md"
-DETECTION = ROOT / "docs" / "guides" / "host-detection.md"
+DETECTION = ROOT / "docs" / "reference" / "host-detection-rules.md"
 COVERAGE = ROOT / "docs" / "reference" / "host-detection-coverage.md"
 ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
