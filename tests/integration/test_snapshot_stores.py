@@ -11,6 +11,7 @@ import json
 import os
 import re
 import resource
+import socket
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping
@@ -63,6 +64,14 @@ def bucket(moto: Moto) -> str:
 def faulty(moto: Moto) -> Iterator[FaultyS3]:
     with FaultyS3(moto.endpoint) as proxy:
         yield proxy
+
+
+@pytest.fixture
+def closed_address() -> Iterator[str]:
+    """Reserve a port that refuses connections."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"127.0.0.1:{reserved.getsockname()[1]}"
 
 
 def make_options(moto: Moto, bucket: str, **options: Any) -> dict[str, Any]:
@@ -215,15 +224,6 @@ def test_versioned_bucket_keeps_deleted_objects(moto: Moto) -> None:
     assert store.list_snapshots() == []
     versions = moto.s3().list_object_versions(Bucket=bucket)
     assert [version["Key"] for version in versions["Versions"]] == [f"{PREFIX}/{NAME}"]
-
-
-def test_no_snapshot_is_overwritten(moto: Moto, bucket: str) -> None:
-    store = make_store(moto, bucket)
-    moto.s3().put_object(Bucket=bucket, Key=f"{PREFIX}/{NAME}.json", Body=b"{}")
-    put(store, SMALL)
-
-    assert "already exists and was not overwritten" in put_expecting_error(store, b"another")
-    assert content(store) == SMALL
 
 
 def test_listing_reads_every_page_and_stays_under_its_prefix(moto: Moto, bucket: str) -> None:
@@ -419,10 +419,10 @@ def test_missing_snapshot_or_bucket_is_reported(moto: Moto, bucket: str) -> None
     assert "404 NoSuchBucket" in put_expecting_error(missing_store, SMALL)
 
 
-def test_error_names_the_unreachable_endpoint(moto: Moto, bucket: str) -> None:
-    store = make_store(moto, bucket, endpoint_url="http://127.0.0.1:9", retries=0)
+def test_error_names_the_unreachable_endpoint(moto: Moto, bucket: str, closed_address: str) -> None:
+    store = make_store(moto, bucket, endpoint_url=f"http://{closed_address}", retries=0)
     with pytest.raises(
-        FileError, match=r"at http://127\.0\.0\.1:9: ListObjectsV2 got no response: .*Check endpoint_url"
+        FileError, match=f"at http://{closed_address}: ListObjectsV2 got no response: .*Check endpoint_url"
     ):
         store.list_snapshots()
 
@@ -482,7 +482,7 @@ def test_error_names_the_object_lock_that_blocks_a_deletion(moto: Moto, bucket: 
     assert content(store) == SMALL
 
 
-def test_only_credentials_are_read_from_the_environment(moto: Moto, bucket: str) -> None:
+def test_only_credentials_are_read_from_the_environment(moto: Moto, bucket: str, closed_address: str) -> None:
     """Ignore proxy and endpoint variables. Use a separate process, because botocore reads the environment once."""
     options = {"type": "s3", "bucket": bucket, "endpoint_url": moto.endpoint, "region": moto.region}
     code = (
@@ -492,7 +492,7 @@ def test_only_credentials_are_read_from_the_environment(moto: Moto, bucket: str)
         "with store.writer(sys.argv[2]) as writer:\n"
         "    writer.write(b'data')\n"
     )
-    unreachable_url = "http://127.0.0.1:9"
+    unreachable_url = f"http://{closed_address}"
     environment = {
         **moto.environment,
         "PYTHONPATH": os.pathsep.join(sys.path),

@@ -29,14 +29,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores import
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import OPTIONS
 from azure.storage.blob import generate_container_sas
 from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, make_options, put
+from integration.test_snapshot_stores import closed_address as closed_address  # noqa: PLC0414 - a fixture
 from lab import Lab
 from lab.playbook import FORKED_MODULES, make_origin
-from lab.processes import free_port
 from pyrage import x25519
 
-KINDS = [
-    pytest.param(kind, marks=() if kind == "s3" else pytest.mark.extra) for kind in OPTIONS if kind != "filesystem"
-]
+KINDS = [pytest.param(kind, marks=() if kind in ("filesystem", "s3") else pytest.mark.extra) for kind in OPTIONS]
 IDENTITY = x25519.Identity.generate()
 RECIPIENTS = {"age_recipients": [str(IDENTITY.to_public())]}
 _numbers = itertools.count()
@@ -50,7 +48,9 @@ def create(lab: Lab, kind: str) -> dict[str, Any]:
 
 
 @pytest.fixture(params=KINDS)
-def options(lab: Lab, request: pytest.FixtureRequest) -> dict[str, Any]:
+def options(lab: Lab, request: pytest.FixtureRequest, tmp_path: Path) -> dict[str, Any]:
+    if request.param == "filesystem":
+        return {"type": "filesystem", "path": str(tmp_path / "snapshots")}
     return create(lab, request.param)
 
 
@@ -59,9 +59,11 @@ def test_written_snapshot_is_stored(options: dict[str, Any], size: int) -> None:
     store, data = open_store(options), os.urandom(size)
     sha256 = put(store, data)
     assert content(open_store(options)) == data
-    assert store.checksum_matches(NAME, sha256) is (None if options["type"] == "azure" else True)
+    assert store.checksum_matches(NAME, sha256) is (None if options["type"] in ("filesystem", "azure") else True)
     assert [(one.name, one.size, one.has_manifest) for one in store.list_snapshots()] == [(NAME, size, False)]
     assert store.look_up(NAME) == store.list_snapshots()[0]
+    assert store.look_up(NAME).taken_at == datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc)
+    assert store.check_protection(NAME) == []
 
 
 def test_manifest_is_stored_and_deleted_with_its_snapshot(options: dict[str, Any]) -> None:
@@ -71,6 +73,7 @@ def test_manifest_is_stored_and_deleted_with_its_snapshot(options: dict[str, Any
     for index in (6, 7):
         store.write_manifest(NAME, {"index": index})
     assert store.list_snapshots()[0].has_manifest
+    assert store.look_up(NAME).has_manifest
     assert store.read_manifest(NAME) == {"index": 7}
     store.write_manifest(NAME, {"index": "damaged"})
     with pytest.raises(ManifestError):
@@ -93,8 +96,9 @@ def test_recovery_lock_is_not_listed_as_a_snapshot(options: dict[str, Any]) -> N
 
 def test_no_snapshot_is_overwritten(options: dict[str, Any]) -> None:
     store = open_store(options)
+    store.write_manifest(NAME, {})  # Its name starts with the name of the snapshot.
     put(store, SMALL)
-    with pytest.raises(StoreError, match="already exists"):
+    with pytest.raises(StoreError, match="already exists and was not overwritten"):
         put(store, b"other")
     if options["type"] == "azure":
         # Another writer is faster. fake-gcs-server checks the precondition only at the start of an upload.
@@ -112,29 +116,43 @@ def test_interrupted_upload_leaves_nothing(options: dict[str, Any], encryption: 
             raise ZeroDivisionError
     del writer
     gc.collect()
-    assert store.list_snapshots() == []
+    assert (store.list_snapshots(), store.clean(timedelta(0))) == ([], [])
 
 
 def test_listing_stays_under_its_prefix(options: dict[str, Any]) -> None:
-    for prefix in ("", f"{PREFIX}/below", f"{PREFIX}-west"):
-        put(open_store({**options, "prefix": prefix}), SMALL, OLD)
+    option = "path" if "path" in options else "prefix"
+    own = options[option]
+    parent = str(Path(own).parent) if option == "path" else ""
     put(open_store(options), SMALL)
+    for other in (parent, f"{own}/below", f"{own}-west"):
+        put(open_store({**options, option: other}), SMALL, OLD)
     assert [one.name for one in open_store(options).list_snapshots()] == [NAME]
-    assert [one.name for one in open_store({**options, "prefix": ""}).list_snapshots()] == [OLD]
+    assert [one.name for one in open_store({**options, option: parent}).list_snapshots()] == [OLD]
 
 
-def test_errors_name_the_store(options: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    for variable in ("HTTPS_PROXY", "HTTP_PROXY", "STORAGE_EMULATOR_HOST", "REQUESTS_CA_BUNDLE"):
-        monkeypatch.setenv(variable, "http://127.0.0.1:9")
+def test_missing_snapshot_or_invalid_name_is_refused(options: dict[str, Any]) -> None:
     store = open_store(options)
-    assert store.list_snapshots() == []
-    with pytest.raises(StoreError, match=store.label):
-        content(store)
+    for name, message in ((NAME, store.label), (f"../{NAME}", "not a valid snapshot name")):
+        with pytest.raises(StoreError, match=message):
+            store.look_up(name)
+        with pytest.raises(StoreError, match=message), store.reader(name):
+            pass
+    for method in (store.read_manifest, store.delete, lambda name: put(store, SMALL, name)):
+        with pytest.raises(StoreError, match="not a valid snapshot name"):
+            method(f"../{NAME}")
+
+
+def test_errors_name_the_store(options: dict[str, Any], monkeypatch: pytest.MonkeyPatch, closed_address: str) -> None:
+    for variable in ("HTTPS_PROXY", "HTTP_PROXY", "STORAGE_EMULATOR_HOST", "REQUESTS_CA_BUNDLE"):
+        monkeypatch.setenv(variable, f"http://{closed_address}")
+    assert open_store(options).list_snapshots() == []
     changes: list[dict[str, Any]] = [
         {"container" if "container" in options else "bucket": "missing"},
-        {"endpoint_url": f"https://127.0.0.1:{free_port()}/lab", "retries": 1},
+        {"endpoint_url": f"https://{closed_address}/lab", "retries": 1},
         *([{"ca_cert": None, "retries": 0}] if "ca_cert" in options else []),
     ]
+    if "path" in options:
+        changes = [{"path": f"{options['path']}/{PREFIX}"}]
     for change in changes:
         with pytest.raises(StoreError, match=PREFIX):
             open_store({**options, **change}).list_snapshots()
@@ -151,7 +169,7 @@ def test_a_protection_that_the_service_does_not_report_fails_the_copy(lab: Lab) 
 
 
 @pytest.mark.extra
-def test_azure_checks_the_credentials_and_errors_hide_them(lab: Lab) -> None:
+def test_azure_checks_the_credentials_and_errors_hide_them(lab: Lab, closed_address: str) -> None:
     options = create(lab, "azure")
     expiry = datetime.now(timezone.utc) + timedelta(hours=1)
     token = generate_container_sas("lab", options["container"], options["account_key"], permission="rl", expiry=expiry)
@@ -160,7 +178,7 @@ def test_azure_checks_the_credentials_and_errors_hide_them(lab: Lab) -> None:
     with pytest.raises(RefusedError, match="HTTP 403"):
         put(open_store(options), SMALL)
     with pytest.raises(StoreError) as error:
-        open_store({**options, "endpoint_url": "https://127.0.0.1:9/lab", "retries": 0}).list_snapshots()
+        open_store({**options, "endpoint_url": f"https://{closed_address}/lab", "retries": 0}).list_snapshots()
     assert token.rpartition("sig=")[2][:8] not in str(error.value)
 
 

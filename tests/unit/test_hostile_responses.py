@@ -28,8 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http, Prometheus
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import S3Error
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_listing import list_pages
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket, S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
@@ -56,7 +55,7 @@ def list_entries(pages: int, make_entries: Callable[[], list[Any]]) -> int:
         return {"IsTruncated": False, "Contents": make_entries(), **token}
 
     bucket = Mock(send=send, options={}, invalid_response=lambda _action, _operation, reason: StoreError(reason))
-    return sum(len(page["Contents"]) for page in list_pages(bucket, "list_objects_v2", "list"))
+    return sum(len(page["Contents"]) for page in Bucket.list_pages(bucket, "list_objects_v2", "list"))
 
 
 @pytest.mark.parametrize("status", [400, 429])

@@ -31,7 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring im
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import certificates, endpoints, spire, step_ca
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, response_limit
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, s3_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as vault_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
@@ -333,7 +333,7 @@ def test_decompressed_responses_are_bounded(
 
 @pytest.mark.usefixtures("clean")
 def test_hostile_s3_server_does_not_hide_other_stores(server: SimpleNamespace, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(response_limit, "MAX_RESPONSE_BYTES", 1000)
+    monkeypatch.setattr(s3_client, "MAX_RESPONSE_BYTES", 1000)
     credentials = {"access_key": "a", "secret_key": "b", "region": "us-east-1", "addressing_style": "path"}
     bucket = open_store({"type": "s3", "bucket": "abc", "endpoint_url": server.url, "retries": 0, **credentials})
     other = MemoryStore("other")

@@ -17,7 +17,8 @@ from urllib.parse import urlsplit
 
 from ..base.errors import StoreError
 from ..net.ca_file import find_system_trust_store
-from .objects import Item, ObjectStore, Protection, configure_session, make_import_error
+from .base import make_import_error
+from .sdk import Properties, SdkStore, configure_session
 
 
 class _Upload:
@@ -41,7 +42,7 @@ class _Upload:
             self._buffer.clear()
 
 
-class AzureStore(ObjectStore):
+class AzureStore(SdkStore):
     """A container, or a prefix in a container. Raises StoreError if the SDK is missing."""
 
     key_option = "encryption_scope"
@@ -117,19 +118,19 @@ class AzureStore(ObjectStore):
             if not is_own or [block.id for block in blob.get_block_list()[0]] != upload.block_ids:
                 raise
 
-    def download(self, key: str) -> Iterator[bytes]:
+    @contextmanager
+    def download(self, key: str) -> Iterator[Iterator[bytes]]:
         # The SDK requests all parts with the ETag of the first one.
-        yield from self._container.download_blob(key, decompress=False).chunks()
+        yield self._container.download_blob(key, decompress=False).chunks()
 
-    def list_items(self, prefix: str) -> Iterator[Item]:
+    def list_items(self, prefix: str) -> Iterator[tuple[str, int]]:
         blobs = self._container.walk_blobs(prefix or None, delimiter="/")
-        return (Item(blob.name, int(blob.size)) for blob in blobs if not blob.name.endswith("/"))
+        return ((blob.name, int(blob.size)) for blob in blobs if not blob.name.endswith("/"))
 
-    def describe(self, key: str) -> tuple[Item, Protection]:
+    def describe(self, key: str) -> Properties:
         blob = self._container.get_blob_client(key).get_blob_properties()
         policy = blob.immutability_policy
-        protection = Protection(blob.encryption_scope, policy.policy_mode, policy.expiry_time)
-        return Item(key, int(blob.size)), protection
+        return Properties(int(blob.size), blob.encryption_scope, policy.policy_mode, policy.expiry_time)
 
     def remove(self, key: str) -> None:
         self._container.delete_blob(key, delete_snapshots="include")

@@ -160,6 +160,11 @@ def make_exists_error(location: object) -> StoreError:
     )
 
 
+def make_import_error(kind: str, packages: str, error: ImportError) -> StoreError:
+    """Return the error for a missing optional package."""
+    return StoreError(f"A store with {kind} needs a Python package: {error}. Install it: pip install {packages}")
+
+
 def describe_object(name: str, size: int, has_manifest: bool, has_test: bool = False) -> StoredSnapshot:
     """Return the snapshot for an object in a bucket. The size in bytes comes from the service, and may be absurd."""
     return StoredSnapshot(name, taken_at(name), min(max(size, 0), 2**63 - 1), has_manifest, has_test)

@@ -21,8 +21,7 @@ from typing import IO, Any, Final, Optional
 from ..base.errors import ManifestError, StoreError
 from ..net.deadline import start_in_thread
 from ..snapshot.manifest import Manifest, parse_manifest
-from .base import MANIFEST_SUFFIX, Store, limit_size
-from .objects import make_import_error
+from .base import MANIFEST_SUFFIX, Store, limit_size, make_import_error
 
 FIELD: Final = "age"
 """The field of a public manifest that contains the encrypted manifest."""

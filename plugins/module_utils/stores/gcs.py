@@ -14,7 +14,8 @@ from urllib.parse import quote
 
 from ..base.errors import StoreError
 from ..base.untrusted import load_json
-from .objects import Item, ObjectStore, Protection, configure_session, make_import_error
+from .base import make_import_error
+from .sdk import Properties, SdkStore, configure_session
 
 ENDPOINT = "https://storage.googleapis.com"
 SCOPES = ["https://www.googleapis.com/auth/devstorage.full_control"]
@@ -35,7 +36,7 @@ class _Upload:
         self._file.write(data)
 
 
-class GcsStore(ObjectStore):
+class GcsStore(SdkStore):
     """A bucket, or a prefix in a bucket. Raises StoreError if the SDK is missing."""
 
     key_option = "kms_key_id"
@@ -125,22 +126,25 @@ class GcsStore(ObjectStore):
         blob.reload(**self._get_limits())
         return blob
 
-    def download(self, key: str) -> Iterator[bytes]:
+    @contextmanager
+    def download(self, key: str) -> Iterator[Iterator[bytes]]:
         loaded = self._load(key)
         # The loaded blob would send the token to the address in its mediaLink. The generation selects one version.
         blob = self._bucket.blob(key, generation=loaded.generation)
-        for start in range(0, loaded.size, self.part_size):
+
+        def read(start: int) -> Any:
             end = min(start + self.part_size, loaded.size) - 1
-            yield blob.download_as_bytes(start=start, end=end, raw_download=True, checksum=None, **self._get_limits())
+            return blob.download_as_bytes(start=start, end=end, raw_download=True, checksum=None, **self._get_limits())
 
-    def list_items(self, prefix: str) -> Iterator[Item]:
+        yield map(read, range(0, loaded.size, self.part_size))
+
+    def list_items(self, prefix: str) -> Iterator[tuple[str, int]]:
         blobs = self._bucket.list_blobs(prefix=prefix, delimiter="/", **self._get_limits())
-        return (Item(blob.name, int(blob.size)) for blob in blobs)
+        return ((blob.name, int(blob.size)) for blob in blobs)
 
-    def describe(self, key: str) -> tuple[Item, Protection]:
+    def describe(self, key: str) -> Properties:
         blob = self._load(key)
-        protection = Protection(blob.kms_key_name, blob.retention.mode, blob.retention.retain_until_time)
-        return Item(key, int(blob.size)), protection
+        return Properties(int(blob.size), blob.kms_key_name, blob.retention.mode, blob.retention.retain_until_time)
 
     def checksum_matches(self, name: str, sha256: str) -> Optional[bool]:  # noqa: ARG002 - Store interface
         """See `Store`. Return None for a snapshot that another process has written."""

@@ -10,6 +10,10 @@ from __future__ import annotations
 
 from typing import Any
 
+TIMEOUT = 60
+"""Default of the option timeout, in seconds."""
+RETRIES = 3
+
 OPTIONS: dict[str, dict[str, dict[str, Any]]] = {
     "filesystem": {"path": {"type": "path"}},
     "s3": {

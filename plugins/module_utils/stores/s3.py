@@ -5,9 +5,8 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from datetime import datetime, timedelta, timezone
 from io import BytesIO
 from typing import Any
@@ -15,30 +14,18 @@ from urllib.parse import quote, urlencode
 
 from ..base.errors import ManifestError, RefusedError, StoreError
 from ..base.times import seconds_until
-from ..net.deadline import SlowResponseError, finish_in_time
-from ..snapshot.manifest import MAX_LENGTH, Manifest, parse_manifest
-from ..snapshot.names import cluster_in_name
-from .base import (
-    LOCK,
-    MANIFEST_SUFFIX,
-    MAX_NAME_BYTES,
-    StoredSnapshot,
-    check_name,
-    describe_object,
-    find_ignored_names,
-    has_neighbors,
-    is_valid_name,
-    limit_size,
-    make_exists_error,
-    sort_newest_first,
-)
-from .s3_client import Bucket, S3Error, S3RefusedError
-from .s3_listing import list_pages
-from .s3_preflight import check_bucket
-from .s3_protection import check_object
+from ..net.deadline import SlowResponseError
+from ..snapshot.manifest import Manifest
+from ..snapshot.names import SUFFIX, cluster_in_name
+from .base import MANIFEST_SUFFIX, MAX_NAME_BYTES, StoredSnapshot, describe_object, is_valid_name, limit_size
+from .objects import ObjectStore
+from .s3_client import Bucket, S3Error, S3RefusedError, quote_safely
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
 
+Response = Mapping[str, Any]
+
 _CHUNK = 1024 * 1024
+_ROUNDING = timedelta(seconds=1)
 
 
 class ArchivedManifestError(S3RefusedError, ManifestError):
@@ -49,7 +36,7 @@ def _utc_now() -> datetime:
     return datetime.now(timezone.utc)
 
 
-class S3Store:
+class S3Store(ObjectStore):
     """A bucket, or a prefix in a bucket."""
 
     def __init__(self, options: Mapping[str, Any], client: Any = None, now: Callable[[], datetime] = _utc_now) -> None:
@@ -63,30 +50,34 @@ class S3Store:
         Raises:
             StoreError: botocore is not installed, or an option is invalid.
         """
-        self._options = options
+        super().__init__(options, f"s3://{options['bucket']}")
         self._bucket = Bucket(options, client)
         self._now = now
         self._written: dict[str, UploadedObject] = {}
         self._requested: dict[str, dict[str, Any]] = {}
         self._without_manifest: set[str] = set()
-        self.label = self._bucket.label
         self.upload_checksum: str | None = None
         """Checksum algorithm that the service accepted for the last snapshot."""
         self.clock_offset: int | None = None
         """Seconds by which the clock of the service was ahead of this host's clock in the last listing."""
-        self.ignored_names: list[str] = []
-        """Snapshots that the last listing left out because of their names."""
+
+    def exists(self, key: str, action: str) -> bool:
+        # One result is enough: if the key exists, it is the first of the keys with this prefix.
+        pages = self._bucket.list_pages("list_objects_v2", action, Prefix=key, MaxKeys=1)
+        return any(entry["Key"] == key for entry in next(filter(None, (page.get("Contents") for page in pages)), ()))
 
     @contextmanager
-    def writer(self, name: str) -> Iterator[Upload]:
-        key = self._key(name)
-        # One result is enough: if the key exists, it is the first of the keys with this prefix.
-        pages = list_pages(self._bucket, "list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
-        if any(entry["Key"] == key for entry in next(filter(None, (page.get("Contents") for page in pages)), ())):
-            raise make_exists_error(f"{self.label}/{name}")
-        attributes = {"ContentType": "application/gzip", **self._attributes()}
-        if self._options.get("storage_class"):
-            attributes["StorageClass"] = self._options["storage_class"]
+    def upload(self, key: str, *, is_manifest: bool) -> Iterator[Any]:
+        name, attributes = self._name(key), self._attributes()
+        if is_manifest:
+            # The manifest is small and often read, so it uses the standard storage class. It gets the same object lock
+            # as the snapshot, because a snapshot without a manifest counts as not verified.
+            yield (body := BytesIO())
+            put_object(self._bucket, key, f"write {name}", body, {"ContentType": "application/json", **attributes})
+            return
+        attributes["ContentType"] = "application/gzip"
+        if self.options.get("storage_class"):
+            attributes["StorageClass"] = self.options["storage_class"]
         upload = Upload(self._bucket, key, name, attributes)
         try:
             yield upload
@@ -97,23 +88,36 @@ class S3Store:
         self._requested[name] = attributes
         self.upload_checksum = self._written[name].algorithm
 
-    def list_snapshots(self) -> list[StoredSnapshot]:
-        objects: dict[str, Any] = {}
-        for page in list_pages(
-            self._bucket, "list_objects_v2", "list the snapshots", Prefix=self._bucket.prefix, Delimiter="/"
-        ):
+    def download(self, key: str) -> AbstractContextManager[Iterator[bytes]]:
+        @contextmanager
+        def stream() -> Iterator[Iterator[bytes]]:
+            with closing(body):
+                chunks = self._bucket.chunks(body, key, f"read {name}", _CHUNK)
+                yield limit_size(chunks, name, self._written[name].size) if name in self._written else chunks
+
+        name = self._name(key)
+        # The request has its own deadline for each try. Outside `stream`, a manifest's deadline does not cut them off.
+        body = self._bucket.send("get_object", f"read {name}", Key=key)["Body"]
+        return stream()
+
+    def list_sizes(self, prefix: str, action: str) -> dict[str, int]:
+        sizes = {}
+        delimiter = {"Delimiter": "/"} if prefix == self.prefix else {}
+        for page in self._bucket.list_pages("list_objects_v2", action, Prefix=prefix, **delimiter):
             self.clock_offset = seconds_until(page.get("ResponseMetadata", {}).get("HTTPHeaders", {}).get("date"))
             for entry in page.get("Contents", ()):
-                if not entry["Key"].startswith(self._bucket.prefix):
-                    reason = f"the key {entry['Key']!r:.100} does not begin with the prefix"
-                    raise self._bucket.invalid_response("list the snapshots", "list_objects_v2", reason)
-                objects[entry["Key"][len(self._bucket.prefix) :]] = entry
-        self.ignored_names = find_ignored_names(objects)
-        return sort_newest_first(
-            describe_object(name, entry["Size"], *has_neighbors(name, objects))
-            for name, entry in objects.items()
-            if is_valid_name(name)
-        )
+                if not (key := entry["Key"]).startswith(self.prefix):
+                    reason = f"the key {key!r:.100} does not begin with the prefix"
+                    raise self._bucket.invalid_response(action, "list_objects_v2", reason)
+                sizes[key] = entry["Size"] if key.endswith(SUFFIX) else 0
+        return sizes
+
+    def remove(self, key: str) -> None:
+        self._bucket.send("delete_object", f"delete {self._name(key)}", Key=key)
+
+    def is_missing(self, error: StoreError) -> bool:
+        # A missing bucket has the status 404 too.
+        return isinstance(error, S3Error) and error.code == "NoSuchKey"
 
     def look_up(self, name: str) -> StoredSnapshot:
         key = self._key(name)
@@ -132,15 +136,17 @@ class S3Store:
             self._without_manifest.add(name)
         return describe_object(name, head.get("ContentLength", 0), name not in self._without_manifest)
 
-    @contextmanager
-    def reader(self, name: str) -> Iterator[Iterator[bytes]]:
-        action = f"read {name}"
-        body = self._bucket.send("get_object", action, Key=self._key(name))["Body"]
+    def read_manifest(self, name: str) -> Manifest | None:
         try:
-            chunks = self._bucket.chunks(body, self._key(name), action, _CHUNK)
-            yield limit_size(chunks, name, self._written[name].size) if name in self._written else chunks
-        finally:
-            body.close()
+            return super().read_manifest(name)
+        except SlowResponseError as error:
+            raise self._bucket.invalid_response(f"read {name}{MANIFEST_SUFFIX}", "get_object", str(error)) from None
+        except S3Error as error:
+            if error.status == 403 and name in self._without_manifest:
+                return None
+            if error.code == "InvalidObjectState":
+                raise ArchivedManifestError(str(error), error.code, error.status, recognized=True) from None
+            raise
 
     def checksum_matches(self, name: str, sha256: str) -> bool | None:
         """See `Store`. Also return None for a snapshot that another process has written."""
@@ -152,70 +158,41 @@ class S3Store:
         return is_stored(self._bucket, self._key(name), f"read the checksum of {name}", written)
 
     def check_protection(self, name: str) -> list[str]:
-        return check_object(self._bucket, name, self._requested.get(name, {}))
-
-    def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
-        data = (json.dumps(manifest, indent=2, sort_keys=True) + "\n").encode()
-        # The manifest is small and often read, so it uses the standard storage class. It gets the same object lock as
-        # the snapshot, because a snapshot without a manifest counts as not verified.
-        put_object(
-            self._bucket,
-            self._key(name) + MANIFEST_SUFFIX,
-            f"write {name}{MANIFEST_SUFFIX}",
-            BytesIO(data),
-            {"ContentType": "application/json", **self._attributes()},
-        )
-
-    def read_manifest(self, name: str) -> Manifest | None:
-        action = f"read {name}{MANIFEST_SUFFIX}"
-        try:
-            body = self._bucket.send("get_object", action, Key=self._key(name) + MANIFEST_SUFFIX)["Body"]
-        except S3Error as error:
-            if error.code == "NoSuchKey" or (error.status == 403 and name in self._without_manifest):
-                return None
-            if error.code == "InvalidObjectState":
-                raise ArchivedManifestError(str(error), error.code, error.status, recognized=True) from None
-            raise
-
-        def read() -> bytes:
-            data = bytearray()
-            with closing(body):
-                for chunk in self._bucket.chunks(body, self._key(name) + MANIFEST_SUFFIX, action, _CHUNK):
-                    data += chunk
-                    if len(data) > MAX_LENGTH:
-                        break
-            return bytes(data)
-
-        # The size limit does not end a response with endless chunk trailers, and they count as progress.
-        try:
-            content = finish_in_time(read, self._bucket.timeout)
-        except SlowResponseError as error:
-            raise self._bucket.invalid_response(action, "get_object", str(error)) from None
-        return parse_manifest(content, f"{self.label}/{name}{MANIFEST_SUFFIX}")
-
-    def list_locks(self) -> list[str]:
-        prefix = self._bucket.prefix + LOCK.partition("{")[0]
-        pages = list_pages(self._bucket, "list_objects_v2", "list the recovery locks", Prefix=prefix)
-        keys = [entry["Key"] for page in pages for entry in page.get("Contents", ())]
-        return [key[len(self._bucket.prefix) : -len(MANIFEST_SUFFIX)] for key in keys if key.endswith(MANIFEST_SUFFIX)]
-
-    def delete(self, name: str) -> None:
-        """See `Store`. In a versioned bucket, both objects remain as old versions until a lifecycle rule runs."""
-        for suffix in (MANIFEST_SUFFIX, ""):
+        """See `Store`. Some services accept the headers for encryption and object lock, and then ignore them."""
+        requested = self._requested.get(name, {})
+        if not {"ServerSideEncryption", "ObjectLockMode", "StorageClass"} & set(requested):
+            return []
+        subject, options = f"{self.label}/{name}", self.options
+        head = self._bucket.send("head_object", f"check the protection of {name}", Key=self._key(name))
+        missing, warnings = list(_compare_encryption(requested, head)), []
+        if "ObjectLockMode" in requested:
             try:
-                self._bucket.send("delete_object", f"delete {name}{suffix}", Key=self._key(name) + suffix)
-            except S3Error as error:
-                # AWS reports success for a missing object, but Google Cloud Storage reports an error.
-                if error.code != "NoSuchKey":
-                    raise
+                missing += _compare_lock(requested, self._read_lock(name, head))
+            except RefusedError as error:
+                warnings.append(f"{error} Without s3:GetObjectRetention, the backup cannot confirm the object lock.")
+            except StoreError as error:
+                missing.append(f"the object lock is not confirmed ({error})")
+        storage_class = head.get("StorageClass") or "STANDARD"
+        if requested.get("StorageClass", storage_class) != storage_class:
+            warnings.append(f"{subject} has the storage class {storage_class}, not {requested['StorageClass']}.")
+        if not missing:
+            return warnings
+        problem = f"{subject} was stored without the requested protection: {'; '.join(missing)}."
+        is_explicit = any(map(options.get, ("server_side_encryption", "kms_key_id", "object_lock_mode")))
+        if (options.get("on_missing_protection") or ("fail" if is_explicit else "warn")) == "warn":
+            return [problem, *warnings]
+        raise StoreError(
+            f"{problem} The object stays in the bucket without a manifest. Enable the feature in the service, "
+            "stop requesting it, or set on_missing_protection to warn."
+        )
 
     def clean(self, older_than: timedelta) -> list[str]:
         action = "look for unfinished uploads"
         limit = self._now() - older_than
         cleaned, errors = [], []
-        for page in list_pages(self._bucket, "list_multipart_uploads", action, Prefix=self._bucket.prefix):
+        for page in self._bucket.list_pages("list_multipart_uploads", action, Prefix=self.prefix):
             for upload in page.get("Uploads", ()):
-                name = upload["Key"][len(self._bucket.prefix) :]
+                name = self._name(upload["Key"])
                 is_own = cluster_in_name(name) and is_valid_name(name) and len(name.encode()) <= MAX_NAME_BYTES
                 if not is_own or upload["Initiated"] > limit:
                     continue
@@ -231,7 +208,36 @@ class S3Store:
         return cleaned
 
     def warnings(self) -> list[str]:
-        return check_bucket(self._bucket)
+        """See `Store`. Also return a warning for each setting that the credentials cannot read."""
+        warnings = []
+        for operation, (setting, missing_code, check) in _CHECKS.items():
+            response: Response
+            try:
+                response = self._bucket.send(operation, f"check {setting}")
+            except S3Error as error:
+                if error.code == "NoSuchBucket" or (error.status >= 500 and error.status != 501):
+                    raise
+                if error.code != missing_code:
+                    code = quote_safely(self.options, error.code)
+                    warnings.append(f"{self.label}: cannot check {setting}: {error.status} {code}.")
+                    continue
+                response = {}
+            warnings += [f"{self.label}: {warning}" for warning in check(response, self.options)]
+        return warnings
+
+    def _read_lock(self, name: str, head: Mapping[str, Any]) -> Mapping[str, Any]:
+        if head.get("ObjectLockMode"):
+            return {"Mode": head["ObjectLockMode"], "RetainUntilDate": head.get("ObjectLockRetainUntilDate")}
+        # HEAD omits the lock if there is none, or if the credentials may not read it. This request shows which.
+        try:
+            response = self._bucket.send(
+                "get_object_retention", f"check the object lock of {name}", Key=self._key(name)
+            )
+        except S3Error as error:
+            if error.status in (400, 404, 405, 501):
+                return {}
+            raise
+        return response.get("Retention") or {}
 
     def _abort(self, name: str, upload: str) -> None:
         try:
@@ -242,13 +248,9 @@ class S3Store:
             if error.code != "NoSuchUpload":
                 raise
 
-    def _key(self, name: str) -> str:
-        check_name(name)
-        return self._bucket.prefix + name
-
     def _attributes(self) -> dict[str, Any]:
         """Return the attributes of every object, with their names in the S3 API."""
-        options = self._options
+        options = self.options
         attributes: dict[str, Any] = {}
         encryption = options.get("server_side_encryption") or "aws:kms"
         if encryption != "none":
@@ -261,3 +263,83 @@ class S3Store:
             attributes["ObjectLockMode"] = options["object_lock_mode"]
             attributes["ObjectLockRetainUntilDate"] = self._now() + timedelta(days=options["object_lock_days"])
         return attributes
+
+
+def _compare_encryption(requested: Mapping[str, Any], head: Mapping[str, Any]) -> Iterator[str]:
+    wanted, reported = requested.get("ServerSideEncryption"), head.get("ServerSideEncryption") or "none"
+    key, reported_key = requested.get("SSEKMSKeyId", ""), head.get("SSEKMSKeyId") or "none"
+    key_id = key.rpartition("/")[2]
+    if wanted and reported != wanted and not reported.startswith("aws:kms"):
+        yield f"server_side_encryption is {wanted}, but the service reports {reported}"
+    # An alias cannot be compared, because the service reports the key's ARN, which contains only the key ID.
+    elif key and "alias/" not in key and not f":{reported_key}".endswith((f":{key_id}", f"/{key_id}")):
+        yield f"kms_key_id is {key}, but the service reports {reported_key}"
+
+
+def _compare_lock(requested: Mapping[str, Any], lock: Mapping[str, Any]) -> Iterator[str]:
+    wanted, until = requested["ObjectLockRetainUntilDate"], lock.get("RetainUntilDate")
+    if lock.get("Mode") not in (requested["ObjectLockMode"], "COMPLIANCE"):
+        yield f"object_lock_mode is {requested['ObjectLockMode']}, but the service reports {lock.get('Mode') or 'none'}"
+    elif until is None or until.timestamp() < (wanted - _ROUNDING).timestamp():
+        yield f"the object lock must last until {wanted:%Y-%m-%d %H:%M}Z, but the service reports {until or 'no date'}"
+
+
+def _check_versioning(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
+    if response.get("Status") != "Enabled":
+        yield "versioning is not enabled: anyone with write access can overwrite every snapshot. Enable it."
+
+
+def _check_object_lock(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
+    if response.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled":
+        return
+    lock_mode = options.get("object_lock_mode")
+    yield "object lock is not enabled: anyone with delete permission can destroy every snapshot." + (
+        f" object_lock_mode {lock_mode} will be refused until you enable object lock." if lock_mode else ""
+    )
+
+
+def _check_encryption(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
+    if not response.get("ServerSideEncryptionConfiguration", {}).get("Rules"):
+        yield (
+            "default encryption is not enabled, so objects are encrypted only if the upload requests it. Enable it, "
+            "preferably with a KMS key."
+        )
+
+
+def _check_public_access(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
+    block = response.get("PublicAccessBlockConfiguration", {})
+    names = ("BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets")
+    missing = [name for name in names if not block.get(name)]
+    if missing:
+        yield (
+            f"public access is not blocked ({', '.join(missing)} is off): a policy could make the bucket public. Block "
+            "public access."
+        )
+
+
+def _check_region(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
+    headers = response.get("ResponseMetadata", {}).get("HTTPHeaders", {})
+    region = response.get("BucketRegion") or headers.get("x-amz-bucket-region")
+    if region is None:
+        return
+    if options.get("region") and region != options["region"]:
+        yield f"the bucket is in {region}, but the region option is {options['region']}. Correct the option."
+    if region == options.get("vault_region"):
+        yield (
+            f"the bucket and Vault are both in {region}: one outage can affect both. Add a destination in another "
+            "region."
+        )
+
+
+_CHECKS: dict[str, tuple[str, str, Callable[[Response, Mapping[str, Any]], Iterator[str]]]] = {
+    "head_bucket": ("its region", "", _check_region),
+    "get_bucket_versioning": ("versioning", "", _check_versioning),
+    "get_object_lock_configuration": ("object lock", "ObjectLockConfigurationNotFoundError", _check_object_lock),
+    "get_bucket_encryption": (
+        "default encryption",
+        "ServerSideEncryptionConfigurationNotFoundError",
+        _check_encryption,
+    ),
+    "get_public_access_block": ("public access", "NoSuchPublicAccessBlockConfiguration", _check_public_access),
+}
+"""For each request: the checked setting, the error code for a missing setting, and the check of the response."""

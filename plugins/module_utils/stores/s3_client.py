@@ -1,12 +1,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A client for one S3 bucket. Every request has a timeout, and every error message includes the response."""
+"""A client for one S3 bucket. It limits the time and the size of every response, and explains every error."""
 
 from __future__ import annotations
 
 import os
 import sys
+import time
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, closing, suppress
 from datetime import datetime
@@ -18,22 +19,57 @@ from ..base.errors import InvalidResponseError, ManifestError, RefusedError, Sto
 from ..base.redaction import Redactor
 from ..base.text import escape_line
 from ..base.times import parse_retry_after
+from ..base.untrusted import DataError, estimate_memory, join_chunks, limit_chunks
 from ..net.ca_file import find_system_trust_store
-from ..net.deadline import SlowResponseError
-from .response_limit import limit_responses
-from .s3_advice import get_advice, get_no_response_advice
+from ..net.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
+from ..net.tls_errors import explain_certificate_error
+from .options import RETRIES, TIMEOUT
 
 CONNECT_TIMEOUT = 5
 """Timeout in seconds. urllib3 also uses it while it sends a body, so a stalled upload times out too."""
 
-TIMEOUT = 60
-RETRIES = 3
+MAX_RESPONSE_BYTES = 16 * 1024 * 1024
+"""Size limit in bytes. A listing page with 1,000 keys of the maximum length is smaller than 8 MiB."""
+MAX_XML_NODES = 500_000
+"""Maximum number of elements and attributes in a response. A listing page with 1,000 keys has about 12,000."""
+MAX_NAMESPACE_LENGTH = 256
+MAX_PAGES = 10_000
+MAX_LISTING_SECONDS = 600
+"""Time limit for all pages together, or ten times the timeout of the store if that is longer."""
+MAX_LISTING_MIB = 256
+"""Memory limit for all pages together. An object needs about 1 KiB."""
+_DEFAULT_PAGE_SIZE = 1000
+_LISTING_FIELDS = {"IsTruncated", "Contents", "Uploads", "Name", "Bucket", "KeyCount"}
 
 _PARSER_ERRORS = (ValueError, ArithmeticError, TypeError, LookupError, AttributeError)
 _MAX_MESSAGE_LENGTH = 500
 _MAX_TIMESTAMP_LENGTH = 64
 _HEAD_CODES = {"403": "AccessDenied", "Forbidden": "AccessDenied", "404": "NoSuchKey", "301": "PermanentRedirect"}
 """Error codes for responses to HEAD requests, which have no body with a code."""
+_ADVICE = {
+    "NoSuchBucket": "Create the bucket, or correct the bucket, region or endpoint_url option.",
+    "NoSuchKey": "List the snapshots in this store, and use one of them.",
+    "AccessDenied": "Grant the permissions listed in docs/guides/snapshot-stores.md, including those for the KMS key.",
+    "RequestTimeTooSkewed": "Correct this host's clock.",
+    "InvalidObjectState": (
+        "The object is in an archive storage class. Restore it in S3 first, or use another copy. Check the storage "
+        "class of both the snapshot and its manifest."
+    ),
+    "InvalidStorageClass": "Correct the storage_class option.",
+    "PermanentRedirect": "Correct the region option.",
+    "AuthorizationHeaderMalformed": "Correct the region option.",
+    "IllegalLocationConstraintException": "Correct the region option.",
+}
+_CREDENTIAL_ERRORS = {
+    "InvalidAccessKeyId",
+    "SignatureDoesNotMatch",
+    "ExpiredToken",
+    "ExpiredTokenException",
+    "InvalidToken",
+    "TokenRefreshRequired",
+}
+_KMS_KEY_ERRORS = {"KMS.DisabledException", "KMS.NotFoundException", "KMS.KMSInvalidStateException"}
+_THROTTLING_ERRORS = {"SlowDown", "Throttling", "RequestLimitExceeded", "TooManyRequests", "KMS.ThrottlingException"}
 
 
 class S3Error(StoreError):
@@ -146,9 +182,91 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
     except (BotoCoreError, ValueError, OSError) as error:
         reason = quote_safely(options, error)
         raise StoreError(f"Cannot use {label}: {reason}. Check its options and the environment variables.") from None
-    limit_responses(client, label, timeout)
+    _limit_responses(client, label, timeout)
     client.meta.events.register_first("needs-retry.s3", partial(_get_rate_limit_delay, retries))
     return client
+
+
+def _limit_responses(client: Any, label: str, timeout: float) -> None:
+    """Make a botocore client raise StoreError for a response that is too large or too slow.
+
+    Object downloads have no size limit. `timeout` is the client's read timeout in seconds.
+
+    botocore has neither an option nor an event for this, so the function wraps the client's HTTP session.
+    """
+    from botocore.exceptions import ConnectionClosedError, ReadTimeoutError  # noqa: PLC0415 - optional dependency
+    from urllib3 import exceptions  # noqa: PLC0415
+
+    session = client._endpoint.http_session  # noqa: SLF001 - see above
+    send = session.send
+
+    def send_with_limit(request: Any) -> Any:
+        is_download, request.stream_output = request.stream_output, True
+        response = send(request)
+        limit_chunks(getattr(response.raw, "_fp", None))
+        if is_download and response.status_code < 300:
+            require_progress(getattr(response.raw, "_fp", None), timeout)
+            return response
+        try:
+            response._content = join_chunks(response.raw.stream(), MAX_RESPONSE_BYTES)  # noqa: SLF001 - no setter
+            _check_xml(response.content, response.status_code)
+        except DataError as error:
+            response.raw.close()
+            raise StoreError(
+                f"Cannot use the response of {label} to a {request.method} request: {error}. Check that endpoint_url "
+                "points to an S3 service."
+            ) from error
+        # botocore retries a request only after one of its own exceptions.
+        except exceptions.ReadTimeoutError as error:
+            raise ReadTimeoutError(endpoint_url=request.url, error=error) from error
+        except exceptions.HTTPError as error:
+            raise ConnectionClosedError(endpoint_url=request.url, error=error, request=request) from error
+        return response
+
+    def send_in_time(request: Any) -> Any:
+        upload_bytes = int(request.headers.get("Content-Length") or 0)
+        try:
+            return finish_in_time(partial(send_with_limit, request), timeout * (1 + upload_bytes // MIN_PROGRESS_BYTES))
+        except SlowResponseError as error:
+            # A retry is not safe, because the abandoned request may still read from the same body.
+            raise StoreError(
+                f"Cannot use the response of {label} to a {request.method} request: {error}. Check the service and "
+                "the network. If they are only slow, increase the timeout option of this store."
+            ) from error
+
+    session.send = send_in_time
+
+
+def _check_xml(body: bytes, status: int) -> None:
+    """Raise DataError for XML that would expand in botocore's parser. botocore itself handles malformed XML."""
+    from xml.parsers import expat  # noqa: PLC0415 - not needed for directories
+
+    # botocore would report this page as HTTP 500.
+    if status == 200 and body[:100].lstrip().lower().startswith((b"<!doctype html", b"<html")):
+        raise DataError("it is a web page")
+    nodes = 0
+
+    def check_doctype(_name: str, _system_id: Any, _public_id: Any, has_declarations: int) -> None:
+        # The HTML error page of a proxy has a DOCTYPE without declarations. Its status decides about a retry.
+        if has_declarations:
+            raise DataError("it contains a DTD")
+
+    def check_element(_name: str, attributes: dict[str, str]) -> None:
+        nonlocal nodes
+        nodes += 1 + len(attributes)
+        if nodes > MAX_XML_NODES:
+            raise DataError(f"it has more than {MAX_XML_NODES} XML elements and attributes")
+        for name, value in attributes.items():
+            # ElementTree copies the namespace into every name.
+            if name.startswith("xmlns") and len(value) > MAX_NAMESPACE_LENGTH:
+                raise DataError(f"it has an XML namespace of more than {MAX_NAMESPACE_LENGTH} characters")
+
+    # Use the same parser and encoding as botocore. A search for bytes would miss a DTD in UTF-16.
+    parser = expat.ParserCreate("utf-8")
+    parser.StartDoctypeDeclHandler = check_doctype
+    parser.StartElementHandler = check_element
+    with suppress(expat.ExpatError):
+        parser.Parse(body, True)
 
 
 def quote_safely(options: Mapping[str, Any], text: object) -> str:
@@ -204,20 +322,14 @@ class Bucket:
     Attributes:
         options: Options of the destination.
         label: ``s3://bucket/prefix``.
-        prefix: Prefix of the keys. It ends with a slash unless it is empty.
-        timeout: Read timeout in seconds.
     """
 
     def __init__(self, options: Mapping[str, Any], client: Any = None) -> None:
         self.options = options
         self.label = format_label(options)
         self.name: str = options["bucket"]
-        prefix = str(options.get("prefix") or "").strip("/")
-        self.prefix = f"{prefix}/" if prefix else ""
-        timeout, retries = options.get("timeout"), options.get("retries")
-        self.timeout: int = TIMEOUT if timeout is None else timeout
-        self._retries: int = RETRIES if retries is None else retries
-        self._client = client or make_client(options, self.timeout, self._retries)
+        self._retries: int = options.get("retries", RETRIES)
+        self._client = client or make_client(options, options.get("timeout", TIMEOUT), self._retries)
 
     def without_retries(self) -> Bucket:
         """Return the same bucket with a short timeout and without retries."""
@@ -256,6 +368,55 @@ class Bucket:
         except Exception as error:  # noqa: BLE001 - it becomes a StoreError
             raise self.invalid_response(action, operation, type(error).__name__) from None
         return response
+
+    def list_pages(self, operation: str, action: str, **arguments: Any) -> Iterator[dict[str, Any]]:
+        """Yield every page of a listing.
+
+        The paginators of botocore stop without an error if a truncated page has no continuation token. A service that
+        supports only version 1 of ListObjects sends such pages, and the newest snapshots are on the last page.
+
+        Args:
+            operation: ``list_objects_v2`` or ``list_multipart_uploads``.
+            action: See `send`.
+            arguments: Arguments of the botocore method.
+
+        Raises:
+            StoreError: A request failed, the listing is too large, or the service does not deliver its end.
+        """
+        position: dict[str, str] = {}
+        visited = set()
+        size = 0
+        seconds = max(MAX_LISTING_SECONDS, 10 * (self.options.get("timeout") or 0))
+        deadline = time.monotonic() + seconds
+        for _page_number in range(MAX_PAGES):
+            try:
+                page = self.send(operation, action, **arguments, **position)
+            except S3Error as error:
+                if (operation, error.status) != ("list_objects_v2", 501) or position:
+                    raise
+                operation = "list_objects"
+                continue
+            if not _LISTING_FIELDS & set(page):
+                raise self.invalid_response(action, operation, "the response is not a listing")
+            size += estimate_memory(page)
+            if size > MAX_LISTING_MIB * 2**20:
+                reason = f"the listing needs more than {MAX_LISTING_MIB} MiB of memory"
+                raise self.invalid_response(action, operation, reason)
+            yield page
+            if not _is_truncated(page, position):
+                return
+            next_operation, position = _get_next_request(operation, page)
+            if not position or str(position) in visited:
+                raise self.invalid_response(action, operation, "the listing is incomplete, and has no next page")
+            # SeaweedFS replaces a control character in its token, so the next page would begin after other keys.
+            if "\ufffd" in "".join(position.values()):
+                reason = "a page ends with a key that has an invalid character"
+                raise self.invalid_response(action, operation, reason)
+            if time.monotonic() > deadline:
+                raise self.invalid_response(action, operation, f"the listing was not complete after {seconds} seconds")
+            visited.add(str(position))
+            operation = next_operation
+        raise self.invalid_response(action, operation, f"the listing has more than {MAX_PAGES} pages")
 
     def invalid_response(self, action: str, operation: str, reason: str) -> StoreError:
         """Return the error for a successful response that cannot be used."""
@@ -313,7 +474,7 @@ class Bucket:
                 return InvalidObjectError(
                     f"{start} returned headers that cannot be parsed ({cause}). Remove the object's metadata."
                 )
-            return StoreError(f"{start} got no response: {reason}. {get_no_response_advice(error)}".rstrip())
+            return StoreError(f"{start} got no response: {reason}. {_get_no_response_advice(error)}".rstrip())
         response, meta = error.response.get("Error", {}), error.response.get("ResponseMetadata", {})
         code, status = str(response.get("Code") or "?"), int(meta.get("HTTPStatusCode") or 0)
         code = "NoSuchBucket" if (operation, code) == ("head_bucket", "404") else _HEAD_CODES.get(code, code)
@@ -321,10 +482,95 @@ class Bucket:
         reason = quote_safely(self.options, response.get("Message") or "no reason given").rstrip(".")
         if (request := getattr(error, "operation_name", "")).startswith(("AssumeRole", "GetRoleCredentials")):
             return StoreError(f"{start} got no credentials. {request} failed with {status}: {reason}.")
-        advice = get_advice(operation, code, status, reason)
+        advice = _get_advice(operation, code, status, reason)
         kind = S3RefusedError if code in ("AccessDenied", "InvalidObjectState") else S3Error
         message = f"{start} failed with {status} {quote_safely(self.options, code)}: {reason}{tries}. {advice}"
         return kind(message.rstrip(), code, status, recognized=bool(advice))
+
+
+def _is_truncated(page: dict[str, Any], position: dict[str, str]) -> bool:
+    # botocore parses every spelling other than "true" as False, so a token counts unless the page only repeats it.
+    token = page.get("NextContinuationToken") or page.get("NextMarker")
+    if token and (token not in position.values() or page.get("Contents") or page.get("CommonPrefixes")):
+        return True
+    if "IsTruncated" in page:
+        return bool(page["IsTruncated"])
+    count = sum(len(page.get(field, ())) for field in ("Contents", "CommonPrefixes", "Uploads"))
+    is_full = count >= (page.get("MaxKeys") or page.get("MaxUploads") or _DEFAULT_PAGE_SIZE)
+    return is_full or any(page.get(field) for field in ("NextContinuationToken", "NextMarker", "NextKeyMarker"))
+
+
+def _get_next_request(operation: str, page: dict[str, Any]) -> tuple[str, dict[str, str]]:
+    """Return the operation and the arguments that select the next page. The arguments are empty if there are none."""
+    if operation == "list_multipart_uploads":
+        last = (page.get("Uploads") or [{}])[-1]
+        markers = {
+            "KeyMarker": page.get("NextKeyMarker") or last.get("Key"),
+            "UploadIdMarker": page.get("NextUploadIdMarker") or last.get("UploadId"),
+        }
+        return operation, {name: value for name, value in markers.items() if value}
+    if page.get("NextContinuationToken"):
+        return operation, {"ContinuationToken": page["NextContinuationToken"]}
+    keys = [entry.get("Key", "") for entry in page.get("Contents", ())]
+    keys += [entry.get("Prefix", "") for entry in page.get("CommonPrefixes", ())]
+    marker = page.get("NextMarker") or max(keys, default="")
+    return "list_objects", {"Marker": marker} if marker else {}
+
+
+def _get_advice(operation: str, code: str, status: int, reason: str) -> str:
+    """Return the next step, or an empty string if the error is not recognized."""
+    words = reason.lower().replace(" ", "")
+    if code in _CREDENTIAL_ERRORS:
+        return "Check that the credentials are valid and have not expired, and that this host's clock is correct."
+    if code in _KMS_KEY_ERRORS:
+        return "Check that the KMS key is enabled, is in the bucket's region, and can be used with these credentials."
+    if "kmsisnotconfigured" in words:
+        return "Configure a KMS in the service, or set server_side_encryption to none and remove kms_key_id."
+    if "capexceeded" in words:
+        return "Raise the usage cap of the storage account, or use another store."
+    if status in (429, 502, 503, 504) or code in _THROTTLING_ERRORS:
+        return "The service is overloaded or unavailable: run this again later, or contact its operator."
+    if "missingobjectlockconfiguration" in words:
+        return "Enable object lock for the bucket, or remove object_lock_mode and object_lock_days."
+    if operation == "delete_object" and ("protectedbyobjectlock" in words or "wormprotected" in words):
+        return (
+            "Object lock protects the object: wait until the lock expires, and set retention.max_age_days higher than "
+            "object_lock_days."
+        )
+    if code == "AccessDenied" and operation.startswith("list_objects"):
+        return f"{_ADVICE[code]} A listing needs s3:ListBucket. Without it, request a snapshot by name."
+    if code == "NoSuchKey" and operation.startswith("list_"):
+        return "Check that endpoint_url has the port of the S3 API, and does not contain the bucket name."
+    return _ADVICE.get(code, "")
+
+
+def _get_tls_advice(reason: str) -> str:
+    """Return the next step, or an empty string if the error is not recognized."""
+    if "NO_CERTIFICATE_OR_CRL_FOUND" in reason or "Is a directory" in reason:
+        return "Set ca_cert to a PEM file that contains CA certificates."
+    explanation = explain_certificate_error(reason) or ""
+    # The AWS CLI uses these settings and may work on the same host, so explain why this client fails.
+    note = "AWS_CA_BUNDLE, REQUESTS_CA_BUNDLE and ca_bundle are ignored. " if "ca_cert" in explanation else ""
+    return note + explanation[:1].upper() + explanation[1:]
+
+
+def _get_no_response_advice(error: Exception) -> str:
+    """Return the next step, or an empty string if the error is not recognized."""
+    name = type(error).__name__
+    if name in ("NoCredentialsError", "PartialCredentialsError"):
+        return (
+            "Set the access_key and secret_key options, the profile option, or the AWS_ACCESS_KEY_ID environment "
+            "variable. Alternatively, assign a role to this host."
+        )
+    if name == "SSLError":
+        return _get_tls_advice(str(error))
+    if name == "ProxyConnectionError":
+        return "Correct or remove this destination's proxies option. Then run this again."
+    if name == "ParamValidationError":
+        return "Correct the options of this destination."
+    if name in ("EndpointConnectionError", "ConnectTimeoutError", "ReadTimeoutError", "ConnectionClosedError"):
+        return "Check endpoint_url, region, network and firewall, then run this again."
+    return ""
 
 
 def _find_header_error(error: Exception) -> str | None:

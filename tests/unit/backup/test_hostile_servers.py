@@ -36,7 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.mani
     parse_manifest,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import time_in_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import s3_client, s3_listing, s3_preflight
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import s3_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
@@ -81,7 +81,7 @@ def test_optional_store_that_hangs_is_abandoned(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_listing_has_a_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(s3_listing, "time", Mock(monotonic=count(0, 50).__next__))
+    monkeypatch.setattr(s3_client, "time", Mock(monotonic=count(0, 50).__next__))
     store = make_s3(list_objects_v2=({"IsTruncated": True, "NextContinuationToken": str(n)} for n in count()))
     with pytest.raises(FileError, match="not complete after 600 seconds"):
         store.list_snapshots()
@@ -146,7 +146,7 @@ def test_invalid_headers_affect_only_their_object(error: Exception) -> None:
 
 
 def test_snapshot_in_a_flooded_bucket_is_found_by_name(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(s3_listing, "MAX_LISTING_MIB", 0)
+    monkeypatch.setattr(s3_client, "MAX_LISTING_MIB", 0)
     store = make_s3(list_objects_v2=[{"Contents": []}], head_object=[{}, {}])
     assert len(list_store(store, file_name(Origin(), NOW))) == 1
 
@@ -204,5 +204,6 @@ def test_error_code_is_redacted_and_escaped() -> None:
 
 def test_error_code_in_a_bucket_warning_is_redacted() -> None:
     error = s3_client.S3Error("message", "SESSIONTOKEN", 403, recognized=False)
-    bucket = Mock(options={"session_token": "SESSIONTOKEN"}, send=Mock(side_effect=error))
-    assert "403 (hidden)" in s3_preflight.check_bucket(bucket)[0]
+    store = S3Store({"bucket": "b", "session_token": "SESSIONTOKEN"}, Mock())
+    store._bucket = Mock(send=Mock(side_effect=error))
+    assert "403 (hidden)" in store.warnings()[0]

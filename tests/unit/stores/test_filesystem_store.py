@@ -131,15 +131,6 @@ def test_reports_a_full_disk_during_the_write(store: filesystem.FilesystemStore)
             writer.write(b"data")
 
 
-def test_does_not_overwrite_a_snapshot(store: filesystem.FilesystemStore) -> None:
-    put(store, NEW_NAME, b"the good one")
-
-    with pytest.raises(FileError, match="already exists and was not overwritten"):
-        put(store, NEW_NAME, b"the second")
-    with store.reader(NEW_NAME) as chunks:
-        assert b"".join(chunks) == b"the good one"
-
-
 def test_removes_partial_files_of_killed_runs_only(store: filesystem.FilesystemStore, directory: Path) -> None:
     put(store, OLD_NAME)
     partial_file = directory / f".{OLD_NAME}.0123456789abcdef.partial"

@@ -182,7 +182,6 @@ def test_upload_has_checksums_and_the_configured_attributes(client: Any, stub: S
         with s3_store.writer(NAME) as writer:
             writer.write(bytes(8 * MIB))
             writer.write(b"1")
-            writer._wait_for_parts(0)
 
     with pytest.raises(FileError, match=rf"Cannot upload {NAME} \(part 2\) .*403 AccessDenied"):
         stream()
