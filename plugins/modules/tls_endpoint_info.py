@@ -129,13 +129,13 @@ problems:
   sample: ["vault.example.com:8200: The certificate expired on 2026-11-26 04:00 UTC. Renew it."]
 """
 
-from datetime import datetime, timezone
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_now
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import endpoints as tls
@@ -176,7 +176,7 @@ def _verify(module: SecurityDrModule) -> dict[str, Any]:
         bundle = Bundle(read_regular(options["ca_cert"], MAX_BYTES), options["ca_cert"])
     except OSError as error:
         raise TlsError(f"Cannot read the ca_cert file {options['ca_cert']}: {error.strerror}.") from error
-    checked_at = datetime.now(timezone.utc).isoformat(timespec="seconds")
+    checked_at = format_now()
     endpoints = [tls.Endpoint(**entry) for entry in options["endpoints"]]
     results = tls.verify_endpoints(endpoints, options["files"], bundle, options["timeout"], options["parallel"])
     certificates = [entry.to_dict(options["min_days"]) for entry in results]

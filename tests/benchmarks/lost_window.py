@@ -17,7 +17,7 @@ from itertools import count, islice
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.scan import format_exact_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_objects import Cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from benchmarks._measure import BenchmarkError, Row, Run, main, note

@@ -9,8 +9,8 @@ import random
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.times import format_timestamp
 
 PARTS = (
     ("vault", "Vault is restored from the newest snapshot", "time until the canaries are readable", 300, 19, 2),
@@ -54,9 +54,9 @@ def _make_drill(started: datetime, rng: random.Random, number: int, *, last: boo
         if part not in ("vault", "alerting"):
             injected, rolled_back = clock + timedelta(seconds=0.6), clock + timedelta(seconds=measured + 1)
             times = {
-                "injected_at": format_timestamp(injected),
-                "confirmed_at": format_timestamp(injected),
-                "rolled_back_at": format_timestamp(rolled_back),
+                "injected_at": format_exact_time(injected),
+                "confirmed_at": format_exact_time(injected),
+                "rolled_back_at": format_exact_time(rolled_back),
             }
             fault = {"description": f"systemctl stop {part}.service on {part}-1", **times, "rolled_back_by": "drill"}
         rto = {"rto_seconds": measured, "rpo_seconds": 3600 * rng.uniform(2, 22)} if part == "vault" else {}
@@ -65,8 +65,8 @@ def _make_drill(started: datetime, rng: random.Random, number: int, *, last: boo
                 "name": part,
                 "title": title,
                 "objective": {"description": description, "maximum": maximum, "unit": "s"},
-                "started_at": format_timestamp(clock),
-                "finished_at": format_timestamp(end),
+                "started_at": format_exact_time(clock),
+                "finished_at": format_exact_time(end),
                 "measured": measured,
                 "measurements": rto,
                 "verdict": "failed" if index == failed_index else "passed",
@@ -94,8 +94,8 @@ def _make_drill(started: datetime, rng: random.Random, number: int, *, last: boo
         "operator": ("alice", "bob", "carol")[number % 3],
         "reason": f"Q{(started.month - 1) // 3 + 1} {started.year}",
         "versions": {"ansible": "2.19.0", "vault": "1.21.0"},
-        "started_at": format_timestamp(started),
-        "finished_at": format_timestamp(clock),
+        "started_at": format_exact_time(started),
+        "finished_at": format_exact_time(clock),
         "outcome": "completed",
         "abort_reason": None,
         "parts": parts,

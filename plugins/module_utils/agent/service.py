@@ -15,7 +15,6 @@ import os
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
-from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
@@ -32,6 +31,7 @@ from ..base.paths import (
 )
 from ..base.renamed import AGENT_UNITS
 from ..base.run_lock import LOCK
+from ..base.times import to_unix_time
 from ..base.untrusted import load_json
 from .desired_state import (
     CONFIG_DIRECTORY,
@@ -409,7 +409,7 @@ class Service:
     def _is_report_current(self, report: Mapping[str, Any], all_files: Sequence[File]) -> bool:
         """Return whether the run started after the last file was written. The resolution is one second."""
         with suppress(ValueError, OSError):
-            started = datetime.fromisoformat(str(report.get("started")).replace("Z", "+00:00")).timestamp()
+            started = to_unix_time(str(report.get("started")))
             return all(int(self.host.path(file.path).lstat().st_mtime) <= started for file in all_files)
         return False
 

@@ -14,7 +14,8 @@ from itertools import islice
 
 from ..base.errors import CustodesError, FileError, InvalidResponseError, ManifestError, RefusedError, StoreError
 from ..base.text import escape_line
-from ..base.untrusted import DataError, parse_timestamp
+from ..base.times import parse_timestamp
+from ..base.untrusted import DataError
 from ..snapshot.archive import SnapshotReader
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import UNKNOWN_TIME, time_in_name

@@ -23,6 +23,7 @@ from ..base.errors import SnapshotCorruptError
 from ..base.files import explain
 from ..base.paths import open_for_reading
 from ..base.text import escape_line
+from ..base.untrusted import read_varint
 from ..snapshot.manifest import known_dependencies
 from ..stores.base import Store
 from .fetch import fetch
@@ -75,21 +76,14 @@ def read_entries(path: Path) -> Iterator[tuple[bytes, bytes]]:
 def _parse_entry(data: bytes, position: int) -> Optional[tuple[bytes, bytes, int]]:
     """Return the key, the rest and the end of the entry at a position, or None if it is incomplete."""
     try:
-        size, start = _read_varint(data, position)
-        key_size, key = _read_varint(data, start + 1)
+        size, start = read_varint(data, position)
+        key_size, key = read_varint(data, start + 1)
     except IndexError:
         return None
     if size > MAX_ENTRY_BYTES:
         raise ValueError(f"an entry has more than {MAX_ENTRY_BYTES} bytes")
     end = start + size
     return (data[key : key + key_size], data[key + key_size : end], end) if end <= len(data) else None
-
-
-def _read_varint(data: bytes, position: int) -> tuple[int, int]:
-    value = shift = 0
-    while (byte := data[position]) > 127:
-        value, shift, position = value | (byte & 127) << shift, shift + 7, position + 1
-    return value | byte << shift, position + 1
 
 
 def diff_entries(old: Path, new: Path) -> Iterator[tuple[str, str]]:

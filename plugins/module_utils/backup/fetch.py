@@ -15,6 +15,7 @@ from typing import IO
 
 from ..base.errors import FileError, RefusedError, SnapshotError, StoreError
 from ..base.files import explain, new_file, write_json
+from ..base.times import parse_datetime
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
 from ..snapshot.chosen import ChosenSnapshot, RestoreTest, describe_content
 from ..snapshot.manifest import Manifest, check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
@@ -54,8 +55,7 @@ def select_candidates(copies: list[Copy], name: str, now: datetime) -> list[Copy
             (copy for copy in copies if copy.entry.name == name), key=lambda copy: not copy.entry.has_manifest
         )
     try:
-        # Python 3.9 does not support the suffix Z.
-        cutoff = datetime.fromisoformat(name[:-1] + "+00:00" if name.endswith("Z") else name)
+        cutoff = parse_datetime(name)
     except ValueError:
         raise SnapshotError(
             f"'{name}' is not a valid snapshot. Use '{LATEST}', '{PREVIOUS}', a snapshot name ending in {SUFFIX}, or a "

@@ -20,13 +20,13 @@ import time
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass
-from datetime import datetime, timezone
 from pathlib import Path
 from typing import IO
 
 from .errors import FileError
 from .files import explain, is_refusal
 from .paths import open_file
+from .times import format_now
 from .untrusted import load_json
 from .user import user_name
 
@@ -120,7 +120,7 @@ def acquire(directory: Path, holder: Holder, run_kind: str) -> None:
                     "again."
                 )
             time.sleep(0.05)
-        since = datetime.now(timezone.utc).isoformat(timespec="seconds")
+        since = format_now()
         file.seek(0)
         file.truncate()
         file.write(json.dumps({**asdict(holder), "since": since}))

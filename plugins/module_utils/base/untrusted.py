@@ -171,24 +171,15 @@ def check_types(value: object, schema: Any, path: str = "") -> None:
                 check_types(item, schema[name], f"{path}.{name}")
 
 
-def parse_timestamp(value: object) -> float:
-    """Return the Unix time of an RFC 3339 timestamp, in whole seconds.
-
-    Raises:
-        DataError: the value is not a timestamp with a time zone, or is before 1970 or after MAX_TIME.
-    """
-    from datetime import datetime  # noqa: PLC0415 - a host scan does not need it
-
-    # Python 3.9 supports neither nanoseconds nor the suffix Z.
-    pattern = r"(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)(?:\.\d+)?(Z|[+-]\d\d:\d\d)"
-    match = re.fullmatch(pattern, value, re.ASCII) if isinstance(value, str) else None
-    try:
-        seconds = datetime.fromisoformat(match[1] + match[2].replace("Z", "+00:00")).timestamp() if match else -1
-    except (ValueError, OverflowError):
-        seconds = -1
-    if not 0 <= seconds < MAX_TIME:
-        raise DataError("it has an invalid timestamp")
-    return seconds
+def read_varint(data: bytes, position: int, limit: int = 2**64 - 1) -> tuple[int, int]:
+    """Return a protobuf varint and the position after it. Raises IndexError (cut off) or DataError (too large)."""
+    value = shift = 0
+    last_shift = 28 if limit < 2**32 else 63  # A 32-bit number has up to 5 bytes, and a 64-bit number up to 10.
+    while (byte := data[position]) > 127 and shift < last_shift:
+        value, shift, position = value | (byte & 127) << shift, shift + 7, position + 1
+    if byte > 127 or (value := value | byte << shift) > limit:
+        raise DataError("a number is too large")
+    return value, position + 1
 
 
 def join_chunks(chunks: Iterable[bytes], max_bytes: int) -> bytes:

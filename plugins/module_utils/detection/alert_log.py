@@ -20,9 +20,9 @@ from ..base.directories import open_directory
 from ..base.errors import DetectionError
 from ..base.files import explain, sync_directory
 from ..base.paths import open_or_create_directory, split
+from ..base.times import format_utc
 from ..base.untrusted import load_json
 from .findings import Finding, create_finding, one_line
-from .scan_state import format_utc
 
 EXTRA_SEARCH_BYTES = 1024 * 1024
 """Extra bytes to read when searching for an interrupted run's events, because incomplete lines also take up space."""

@@ -10,14 +10,14 @@ import json
 import os
 import re
 import stat
-import time
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import DetectionError
 from ..base.files import Name, explain, new_file
-from ..base.untrusted import load_json, parse_timestamp
+from ..base.times import format_utc, parse_timestamp
+from ..base.untrusted import load_json
 from .budgets import Budget, LimitExceededError
 from .findings import Finding, create_finding
 from .inventory import Inventory, Reader
@@ -96,7 +96,7 @@ def write(
 
     Raises FileError.
     """
-    written = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(now))
+    written = format_utc(now)
     baseline = Baseline(
         dict(items), os.uname().nodename if host is None else host, written, now, sorted(listeners), sorted(packaged)
     )

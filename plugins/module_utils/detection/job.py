@@ -13,6 +13,7 @@ from typing import Any, Optional
 
 from ..base.errors import CustodesError, DetectionError, FileError
 from ..base.run_lock import BusyError, locked
+from ..base.times import format_utc
 from ..notify import delivery, spool
 from . import alert_log as alerts
 from . import baseline, earlier_baseline, programs, sweep
@@ -23,7 +24,7 @@ from .inventory import Inventory, Reader
 from .items import Change, diff_items
 from .programs import run_guarded
 from .rules import SEVERITIES
-from .scan_state import ScanState, back_up_damaged_file, format_utc
+from .scan_state import ScanState, back_up_damaged_file
 from .scanners import integrity
 from .scanners.infrastructure import BackgroundScan
 from .settings import Settings

@@ -6,11 +6,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import datetime
 from typing import Any
 
 from ..base.renamed import METRICS
 from ..base.textfile import Family, render_gauges
+from ..base.times import to_unix_time
 from .rules import SEVERITIES
 
 PREFIX = "host_detection_"
@@ -44,7 +44,7 @@ def render(report: Mapping[str, Any], ended: float) -> str:
         (
             "baseline_timestamp_seconds",
             "Time at which the baseline was written.",
-            [({}, _parse_timestamp(baseline.get("written")))],
+            [({}, to_unix_time(baseline["written"]) if baseline.get("written") else None)],
         ),
         (
             "log_store_ready",
@@ -81,8 +81,3 @@ def _get_success_value(report: Mapping[str, Any]) -> int:
 
 def _count_items(value: Any) -> Any:
     return None if value is None else len(value)
-
-
-def _parse_timestamp(time: Any) -> Any:
-    # Python 3.9 cannot parse the Z.
-    return datetime.fromisoformat(time.replace("Z", "+00:00")).timestamp() if time else None

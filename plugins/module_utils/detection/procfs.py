@@ -13,11 +13,11 @@ from __future__ import annotations
 import fcntl
 import os
 import re
-import time
 from contextlib import suppress
 from itertools import islice
 from typing import Any
 
+from ..base.times import format_utc
 from . import commands
 from .network import Network, read_chunks
 
@@ -326,7 +326,7 @@ class Proc:
             match = re.search(rb"^btime (\d+)", self.read("stat", 4 * 1024 * 1024), re.MULTILINE)
             self._boot_time = float(match.group(1)) if match else 0.0
         started = self._boot_time + int(fields[19]) / os.sysconf("SC_CLK_TCK")
-        return {"ppid": int(fields[1]), "started": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(started))}
+        return {"ppid": int(fields[1]), "started": format_utc(started)}
 
     def _describe_program(self, pid: str) -> dict[str, Any]:
         return {"name": self.read_name(pid), "command": commands.format_command(self.read_command(pid))}

@@ -23,7 +23,6 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
@@ -33,6 +32,7 @@ from ..base.errors import DetectionError, FileError
 from ..base.files import Name, explain, is_refusal, new_file
 from ..base.paths import open_for_reading, remove_file, split
 from ..base.renamed import DETECTION_RULES, EVIDENCE, with_earlier_keys
+from ..base.times import format_utc
 from ..base.untrusted import load_json
 from ..notify.events import RULES_OF_ANY_USER
 from . import earlier_state
@@ -333,11 +333,6 @@ class ScanState:
                 reported, last = min(entry.last_reported, timestamp), min(entry.last_seen, timestamp)
                 state = entry.state if name in findings else "ongoing"
                 self.open_findings[name] = entry._replace(last_reported=reported, last_seen=last, state=state)
-
-
-def format_utc(seconds: float) -> str:
-    """Format a time as ISO 8601 in UTC with whole seconds."""
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
 
 
 def _enforce_limits(

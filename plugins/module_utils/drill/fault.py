@@ -25,13 +25,13 @@ from ..base.errors import DrillError, FileError, StoppedError
 from ..base.files import damaged_file_error, explain, is_refusal, parse_json, read_at_most, write_json
 from ..base.paths import open_private_directory, remove_file
 from ..base.renamed import DRILL_PARTS
+from ..base.times import format_exact_time
 from ..base.untrusted import MAX_BYTES
 from . import earlier, watcher
 from .fault_commands import Fault, Run, run_command
 from .kubernetes_fault import kubernetes_fault
 from .rollback_timer import RollbackTimer
 from .stop_condition import StopCondition
-from .times import format_timestamp
 from .versions import SCHEMA_VERSION, check_version
 
 DIRECTORY = Path("/run/custodes-drill")
@@ -98,7 +98,7 @@ class FaultInjector:
         except DrillError as error:
             self._delete_state(fault.name)
             raise DrillError(f"Nothing was injected: {error}") from None
-        state["injected_at"] = format_timestamp(self._now())
+        state["injected_at"] = format_exact_time(self._now())
         self._write_state(fault.name, state)
         problem = fault.execute(self._run, fault.inject)
         if not problem and condition:
@@ -115,7 +115,7 @@ class FaultInjector:
             except DrillError as error:
                 raise DrillError(f"The fault is not confirmed: {problem} {error}") from None
             raise DrillError(f"{fault.NOT_IN_EFFECT} and was rolled back: {problem}")
-        state["confirmed_at"] = format_timestamp(self._now())
+        state["confirmed_at"] = format_exact_time(self._now())
         self._write_state(fault.name, state)
         return {"changed": True, "fault": _build_result(state)}
 
@@ -185,7 +185,7 @@ class FaultInjector:
             if not is_injected():
                 return
         self._timer.stop(fault.name, state)
-        result = {"rolled_back_at": format_timestamp(self._now()), "rolled_back_by": "stop_condition"}
+        result = {"rolled_back_at": format_exact_time(self._now()), "rolled_back_by": "stop_condition"}
         write_json(self._stop_file(fault.name), {"stop_reason": reason, **result})
 
     def _collect_watcher(self, name: str, state: dict[str, Any]) -> None:
@@ -218,7 +218,7 @@ class FaultInjector:
                 f"command is in {self._state_file(fault.name)})."
             )
         if "rolled_back_by" not in state:
-            state.update(rolled_back_at=format_timestamp(self._now()), rolled_back_by=rolled_back_by)
+            state.update(rolled_back_at=format_exact_time(self._now()), rolled_back_by=rolled_back_by)
             if timer_file.exists():
                 state.update(rolled_back_at=timer_file.read_text().strip(), rolled_back_by="timer")
         problem = self._wait(fault.why_unhealthy, wait)

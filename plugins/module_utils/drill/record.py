@@ -23,10 +23,10 @@ from ..base.files import damaged_file_error, explain, parse_json, read_at_most, 
 from ..base.paths import remove_file
 from ..base.renamed import DRILL_PARTS
 from ..base.service_paths import make_work_directory
+from ..base.times import format_exact_time, to_unix_time
 from ..base.untrusted import MAX_BYTES
 from . import chain, earlier
 from .fields import DrillRecord, Finding, Objective, Part
-from .times import format_timestamp, parse_timestamp
 from .versions import SCHEMA_VERSION, check_version
 
 JOURNAL = "open.json"
@@ -98,7 +98,7 @@ class Drill:
         )
         if records and f"drill-{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.json" <= records[-1][0]:
             raise DrillError(
-                f"Cannot start a drill: this machine's clock reads {format_timestamp(now)}, but the newest record, "
+                f"Cannot start a drill: this machine's clock reads {format_exact_time(now)}, but the newest record, "
                 f"{records[-1][0]}, is dated at or after that time. Correct the clock."
             )
         drill: DrillRecord = {
@@ -111,7 +111,7 @@ class Drill:
             "versions": dict(details.get("versions") or {}),
             "environment": details.get("environment") or "",
             "window": details.get("window") or "",
-            "started_at": format_timestamp(now),
+            "started_at": format_exact_time(now),
             "parts": [],
             "findings": findings,
         }
@@ -129,7 +129,7 @@ class Drill:
                 "name": DRILL_PARTS.get(name, name),
                 "title": title,
                 "objective": {**objective},
-                "started_at": format_timestamp(now),
+                "started_at": format_exact_time(now),
                 "finished_at": None,
                 "measured": None,
                 "measurements": {},
@@ -170,7 +170,7 @@ class Drill:
                 "Start it first, with state: started."
             )
         drill.pop(PENDING_RESULT_KEY, None)
-        part["finished_at"] = format_timestamp(now)
+        part["finished_at"] = format_exact_time(now)
         part["measured"] = result.get("measured")
         part["measurements"] = dict(result.get("measurements") or {})
         part["fault"] = result.get("fault") or None
@@ -214,13 +214,13 @@ class Drill:
                 f"Cannot write {file}: a record of this drill already exists, under that name or as {JOURNAL}. Keep "
                 "the directory as evidence, find the cause, and use an empty directory for new drills."
             )
-        parts = [{**part, "finished_at": part["finished_at"] or format_timestamp(now)} for part in drill["parts"]]
+        parts = [{**part, "finished_at": part["finished_at"] or format_exact_time(now)} for part in drill["parts"]]
         all_parts_ran = {part["name"] for part in parts} == set(drill["scope"])
         passed = outcome == "completed" and all_parts_ran and all(part["verdict"] == PASSED for part in parts)
         record = {
             **{name: value for name, value in drill.items() if name != PENDING_RESULT_KEY},
             "parts": parts,
-            "finished_at": format_timestamp(now),
+            "finished_at": format_exact_time(now),
             "outcome": outcome,
             "abort_reason": abort_reason,
             "verdict": PASSED if passed else FAILED,
@@ -335,7 +335,7 @@ def _carry_over_findings(
             open_ids = ", ".join(by_id) or "none"
             raise DrillError(f"Cannot close the finding {closure['id']}: it does not exist. Open findings: {open_ids}.")
         finding["status"] = "closed"
-        finding["closed"] = {"by": closure["by"], "text": closure["text"], "at": format_timestamp(now)}
+        finding["closed"] = {"by": closure["by"], "text": closure["text"], "at": format_exact_time(now)}
     return findings
 
 
@@ -349,7 +349,7 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
     Only real drills update the last-passed timestamp. A drill part that has only been rehearsed reports 0.
     """
     upgraded = [earlier.upgrade_record(record) for _name, record in records]
-    by_time = [(parse_timestamp(record["finished_at"]), record) for record in upgraded]
+    by_time = [(to_unix_time(record["finished_at"]), record) for record in upgraded]
     drills = [(finished_at, record) for finished_at, record in by_time if record["mode"] == "drill"]
     newest = max((finished_at for finished_at, _record in by_time), default=0.0)
     parts = {

@@ -20,6 +20,7 @@ from ..base.files import explain, read_regular
 from ..base.paths import open_private_directory
 from ..base.run_lock import locked
 from ..base.text import escape_line
+from ..base.times import format_utc
 from ..base.untrusted import MAX_BYTES
 from . import dead_letters, formats, replay
 
@@ -78,10 +79,10 @@ class Job(NamedTuple):
         letters = dead_letters.list_sealed(queue)
         sizes = dead_letters.count_bytes(letters)
         if as_json:
-            self._write(json.dumps({"started": _format_time(time.time()), "bytes": sizes}))
+            self._write(json.dumps({"started": format_utc(time.time()), "bytes": sizes}))
             return
         for output, size in sizes.items():
-            times = [_format_time(letter.time) for letter in letters if letter.output == output]
+            times = [format_utc(letter.time) for letter in letters if letter.output == output]
             self._write(f"{output}: " + (f"{size} bytes, rejected from {times[0]} to {times[-1]}" if times else "none"))
 
     def replay(self, queue: Directory, output: str, batch_bytes: int) -> bool:
@@ -113,7 +114,3 @@ class Job(NamedTuple):
     def _write(self, line: str) -> None:
         self.out.write(escape_line(line) + "\n")
         self.out.flush()
-
-
-def _format_time(seconds: float) -> str:
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))

@@ -12,22 +12,18 @@ chunks, such as the chunks that only one backend refuses.
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
 from typing import Any, NamedTuple
 
 from ..base.errors import LogsError
-from .queues import CHUNK_BYTES, MAX_WAITING_CHUNKS
+from .queues import CHUNK_BYTES, MAX_WAITING_CHUNKS, parse_size
 
 MAX_RESERVE_BYTES = 1_000_000_000
 """A tenth of a file system stays free for the read positions and for other programs, but at most this many bytes."""
 RESERVE_INODES = 100
 MIN_CHUNK_BYTES = 4096
-
-_SIZE = re.compile(r"(\d+(?:\.\d+)?) *([KMG]?)B?", re.IGNORECASE)
-_UNITS = {"": 1, "K": 10**3, "M": 10**6, "G": 10**9}
 
 
 class Claim(NamedTuple):
@@ -65,10 +61,9 @@ def _claim_chunks(purpose: str, directory: str, pattern: str, limit: Any) -> Cla
 
 
 def _parse_size(value: Any) -> int:
-    match = _SIZE.fullmatch(str(value).lstrip("-"))
-    if not match:
+    if (size := parse_size(str(value).lstrip("-"))) is None:
         raise LogsError(f"Cannot check the free disk space: {value!r:.40} is not a size. Nothing was changed.")
-    return int(float(match[1]) * _UNITS[match[2].upper()])
+    return size
 
 
 def problems(sections: Mapping[str, Any], root: str) -> list[str]:

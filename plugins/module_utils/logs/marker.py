@@ -13,10 +13,10 @@ import re
 import secrets
 import socket
 import time
-from datetime import datetime, timezone
 
 from ..base.errors import LogsError
 from ..base.paths import open_file
+from ..base.times import format_exact_time
 
 JOURNAL = "/run/systemd/journal/socket"
 FORMATS = ("plain", "cri")
@@ -68,7 +68,7 @@ def append_to_file(marker: str, path: str, line_format: str = "plain") -> float:
         line_format: plain, or cri for the format of container logs.
     """
     now = time.time()
-    stamp = datetime.fromtimestamp(now, timezone.utc).isoformat(timespec="microseconds").replace("+00:00", "Z")
+    stamp = format_exact_time(now, "microseconds")
     line = (
         f"{stamp} stdout F {format_message(marker)}\n"
         if line_format == "cri"

@@ -19,6 +19,7 @@ The functions take the options of fluent_bit.build_sections().
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Mapping
 from typing import Any, Union
 
@@ -85,3 +86,9 @@ def get_retry_limit(options: Mapping[str, Any]) -> Union[int, str]:
     cap = get_backoff_cap(options)
     # The first retries follow each other sooner.
     return cap.bit_length() + math.ceil(RETRY_MARGIN * float(options["outage_seconds"]) / (cap / 2))
+
+
+def parse_size(value: object) -> int | None:
+    """Return the bytes in a size such as 500M or 1.5 GB, or None if it is invalid. Fluent Bit's units are decimal."""
+    match = re.fullmatch(r"(\d+(?:\.\d+)?) *([KMG]?)B?", str(value).upper())
+    return int(float(match[1]) * 1000 ** ["", "K", "M", "G"].index(match[2])) if match else None

@@ -13,14 +13,14 @@ from ..base.errors import LogsError
 from ..base.redaction import find_inline_secrets, looks_like_token
 from .formats import Section
 from .lua import build_lua_filter, quote
-from .queues import CONNECTIONS, get_retry_limit
+from .queues import CONNECTIONS, get_retry_limit, parse_size
 
 KINDS = ("parsers", "filters", "outputs")
 MAX_REQUESTS = 32
 """Open requests of one output. Each keeps its chunk in memory."""
 _KEY = re.compile(r"[a-z][a-z0-9_.-]*")
 _ALIAS = re.compile(r"[A-Za-z0-9][\w.-]*", re.ASCII)
-_SIZE = re.compile(r"(\d+)(?:([kmg])b?)?", re.IGNORECASE)
+_WHOLE_SIZE = re.compile(r"\d{1,99}([kmg]b?)?", re.IGNORECASE)
 _LIMITS = ("workers", "net.max_worker_connections")
 _PAIRS = ("header", "record", "add", "set")
 _PATTERNS = ("regex", "exclude", "condition", "code")
@@ -151,8 +151,8 @@ def build_outputs(options: Mapping[str, Any]) -> list[Section]:
         if str(section.get("tls")).lower() in ("on", "true", "yes"):
             defaults.update({"tls.verify": "on", "tls.verify_hostname": "on"})
         output = {**section, **{name: value for name, value in defaults.items() if name not in section}}
-        size = _SIZE.fullmatch(str(output["storage.total_limit_size"]))
-        if not size or not int(size[1]):
+        limit = str(output["storage.total_limit_size"])
+        if not _WHOLE_SIZE.fullmatch(limit) or not parse_size(limit):
             raise _refuse(
                 f"the output {output['alias']}",
                 "its storage.total_limit_size is not a size such as 500M. An unlimited queue would fill the disk, "
@@ -165,7 +165,7 @@ def build_outputs(options: Mapping[str, Any]) -> list[Section]:
                 f"{' times '.join(_LIMITS)} must be from 1 to {MAX_REQUESTS}. Otherwise, a server that hangs stops "
                 "every output",
             )
-        output["storage.total_limit_size"] = str(int(size[1]) * 1000 ** " kmg".index((size[2] or " ").lower()))
+        output["storage.total_limit_size"] = str(parse_size(limit))
         outputs.append(output)
     return outputs
 

@@ -17,12 +17,13 @@ from ipaddress import ip_address, ip_network
 from itertools import groupby, islice
 from typing import IO, Any, Optional
 
+from ..base.times import format_exact_time, parse_exact_time
 from ..base.untrusted import load_object_at
 from . import kinds
 from .cluster import REFUSED
-from .entries import get_object, parse_exact_time
+from .entries import get_object
 from .events import Event
-from .scan import Scan, format_exact_time
+from .scan import Scan
 from .spool import Change, is_confirmed
 
 LOST, MAYBE, OUTCOME_UNKNOWN = "lost", "maybe in the snapshot", "outcome unknown"

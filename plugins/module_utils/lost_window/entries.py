@@ -13,10 +13,9 @@ import hashlib
 import os
 import re
 from collections.abc import Iterator, Mapping
-from datetime import datetime
-from functools import lru_cache
 from typing import Any, NamedTuple, Optional, Union
 
+from ..base.times import parse_exact_time
 from ..base.untrusted import load_object_at
 from ..logs.search_queries import MESSAGE_FIELDS
 
@@ -24,7 +23,6 @@ HMAC = re.compile(r"hmac-sha256:[0-9a-f]{64}")
 MAX_TEXT = 1024
 """Maximum number of characters of a path or a name."""
 
-_TIME = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(\.\d{1,9})?(Z|[+-]\d\d:\d\d)", re.ASCII)
 _TOKEN = re.compile(r"hv[sbr]\.[\w-]{20,}|\b[sbr]\.[A-Za-z0-9]{24,}")
 _ENTRY_START = re.compile(r'\{"(?:auth|time|request|error)":')
 _MESSAGES = (*MESSAGE_FIELDS, "line")
@@ -89,20 +87,6 @@ def digest(value: str) -> str:
 def is_raw(entry: Entry) -> bool:
     """Return whether the entry has its token in clear text."""
     return get_digest(entry.request, "client_token").startswith("clear:")
-
-
-def parse_exact_time(text: object) -> float:
-    """Return the Unix time of an RFC 3339 timestamp with its fraction of a second, or 0 if it is invalid."""
-    match = _TIME.fullmatch(text) if isinstance(text, str) else None
-    return _parse_seconds(match[1], match[3]) + float(match[2] or 0) if match else 0
-
-
-@lru_cache(maxsize=256)
-def _parse_seconds(seconds: str, zone: str) -> float:
-    try:
-        return datetime.fromisoformat(seconds + zone.replace("Z", "+00:00")).timestamp()
-    except (ValueError, OverflowError):
-        return 0
 
 
 def parse_entry(record: Union[str, Mapping[str, Any]]) -> Optional[Entry]:

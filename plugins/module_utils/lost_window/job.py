@@ -21,6 +21,7 @@ from ..base.errors import AuditError, CustodesError, FileError, NewerFormatError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.formats import check_format
 from ..base.text import escape_line
+from ..base.times import format_exact_time, parse_exact_time
 from ..base.untrusted import DataError, check_types
 from ..recovery.formats import read_record
 from ..snapshot.manifest import Manifest, known_dependencies, taken_by
@@ -28,9 +29,8 @@ from ..vault.client import VaultClient
 from . import access, summary
 from .changes import Timeline, Trust, write_changes
 from .cluster import REFUSED, RestoredCluster
-from .entries import parse_exact_time
 from .record import ReviewRecord, Withdrawal
-from .scan import Scan, Window, describe_coverage, format_exact_time
+from .scan import Scan, Window, describe_coverage
 from .sources import DAY, build_sources
 from .spool import Spool
 from .withdrawals import OPEN, PLANNED, Withdrawals

@@ -8,9 +8,9 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
 from typing import Any, NamedTuple
 
+from ..base.times import format_exact_time
 from ..vault.audit import CANARY, MARKER_FIELD
 from . import kinds
 from .cluster import RestoredCluster
@@ -38,11 +38,6 @@ class Window(NamedTuple):
     def minutes(self) -> range:
         """The minutes since 1970 that the window touches."""
         return range(int(self.start // 60), int(self.end // 60) + 1)
-
-
-def format_exact_time(unix_time: float) -> str:
-    """Return an RFC 3339 timestamp in UTC, with milliseconds."""
-    return datetime.fromtimestamp(unix_time, timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def describe_coverage(window: Window, covered: set[int]) -> dict[str, Any]:

@@ -11,13 +11,14 @@ from fnmatch import fnmatchcase
 from itertools import islice
 from typing import NamedTuple, Optional
 
+from ..base.times import format_exact_time
 from . import access, kinds
 from .access import CERTIFICATE, ENTITY, SECRET_ID, TOKEN, Target
 from .changes import Timeline, Trust, name_actor
 from .cluster import REFUSED
 from .events import BY_NAME, BY_VALUE, ORPHANING, RENAMED, Event
 from .record import Withdrawal, Withdrawn
-from .scan import Scan, format_exact_time
+from .scan import Scan
 from .spool import Change, is_confirmed
 
 PLANNED, OPEN = "planned", "open"

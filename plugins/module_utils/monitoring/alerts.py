@@ -12,11 +12,11 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Mapping, Sequence
-from datetime import datetime, timezone
 from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
 from ..base.errors import AlertingError
+from ..base.times import format_exact_time
 from ..base.untrusted import DataError, check_types, check_value_count, load_json, sanitize
 from .prometheus import Response
 
@@ -86,8 +86,8 @@ class Alertmanager:
         alert = {
             "labels": dict(labels),
             "annotations": dict(annotations),
-            "startsAt": _format_rfc3339(start),
-            "endsAt": _format_rfc3339(end),
+            "startsAt": format_exact_time(start),
+            "endsAt": format_exact_time(end),
         }
         status, body = self._send("POST", "/api/v2/alerts", [alert])
         if status != 200:
@@ -148,7 +148,7 @@ class Receiver:
         if self._kind == "webhook":
             return ""
         if self._kind == "pagerduty":
-            query = [("statuses[]", "triggered"), ("statuses[]", "acknowledged"), ("since", _format_rfc3339(since))]
+            query = [("statuses[]", "triggered"), ("statuses[]", "acknowledged"), ("since", format_exact_time(since))]
             return "/incidents?" + urlencode([*query, ("limit", str(PAGE_SIZE))])
         if self._kind == "opsgenie":
             return f"/v2/alerts?limit={PAGE_SIZE}&query=" + quote(f"status:open AND createdAt>{int(since * 1000)}")
@@ -202,8 +202,3 @@ def _parse_json(body: str) -> Any:
         return load_json(body)
     except ValueError:
         return None
-
-
-def _format_rfc3339(seconds: float) -> str:
-    moment = datetime.fromtimestamp(seconds, timezone.utc)
-    return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")

@@ -10,7 +10,6 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
-from datetime import datetime, timezone
 from typing import Any, Optional
 
 from ..base import textfile
@@ -24,6 +23,7 @@ from ..base.errors import (
     VaultUnreachableError,
 )
 from ..base.files import read_own_json, write_json
+from ..base.times import format_now
 from ..base.untrusted import DataError
 from ..net.deadline import run_within
 from ..notify import heartbeat
@@ -105,7 +105,7 @@ class Run:
         """Run the steps until one fails. Write the metrics, send the heartbeat, and return the report."""
         report: dict[str, Any] = {
             "name": self._settings.name,
-            "started": datetime.now(timezone.utc).isoformat(timespec="seconds"),
+            "started": format_now(),
             "steps": {},
             "failed_step": None,
             "problem": None,

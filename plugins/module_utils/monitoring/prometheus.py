@@ -19,7 +19,8 @@ from urllib.parse import urlencode
 
 from ..base.errors import AlertingError
 from ..base.redaction import HIDDEN, hide_url
-from ..base.untrusted import DataError, load_json, parse_timestamp, read_response
+from ..base.times import parse_timestamp
+from ..base.untrusted import DataError, load_json, read_response
 from ..net.ca_file import create_tls_context
 from ..net.deadline import finish_in_time
 

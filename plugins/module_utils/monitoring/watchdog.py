@@ -19,9 +19,10 @@ from typing import Any, NamedTuple, Optional
 from ..base.errors import ConfigError, FileError
 from ..base.run_lock import locked
 from ..base.settings import read
-from ..base.untrusted import DataError, check_types, load_json, parse_timestamp
+from ..base.times import format_utc, parse_timestamp
+from ..base.untrusted import DataError, check_types, load_json
 from ..detection.findings import Finding, Scan, create_finding
-from ..detection.scan_state import ScanState, format_utc
+from ..detection.scan_state import ScanState
 from ..net import transport
 from ..notify import delivery, spool
 

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ..base.times import to_unix_time
 from ..base.untrusted import load_json
 from .events import RULES_OF_ANY_USER, SEVERITIES, Event
 
@@ -69,7 +70,7 @@ class Spool:
                 continue
             seen_ids.add(event["id"])
             self.value["seq"] += 1
-            since = min(_parse_timestamp(event["time"]), now)
+            since = min(to_unix_time(event["time"]), now)
             queue.append(
                 {
                     "event": _limit_event_size(event),
@@ -288,11 +289,3 @@ def _limit_event_size(event: Event) -> dict[str, Any]:
     if len(json.dumps(event)) <= MAX_EVENT_BYTES:
         return dict(event)
     return {**event, "evidence": {"cut": "too long to send, see alerts.log"}}
-
-
-def _parse_timestamp(time: str) -> float:
-    """Parse an event's time, such as 2026-01-31T12:00:00Z. Importing strptime would take 5 ms."""
-    parts = [int(time[start : start + size]) for start, size in ((0, 4), (5, 2), (8, 2), (11, 2), (14, 2), (17, 2))]
-    from datetime import datetime, timezone  # noqa: PLC0415 - only needed with a webhook
-
-    return datetime(*parts, tzinfo=timezone.utc).timestamp()  # type: ignore[misc,arg-type]  # six numbers

@@ -22,6 +22,7 @@ from ..base.files import read_own_json, write_json
 from ..base.formats import check_format
 from ..base.run_lock import BusyError
 from ..base.settings import Kind, read
+from ..base.times import format_now
 from ..base.untrusted import sanitize
 from ..snapshot import manifest as manifests
 from ..snapshot.manifest import known_dependencies
@@ -126,7 +127,7 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
     previous: Report = sanitize(read_last_report(settings), {"last_passed": int, "secrets": {str: int}})
     report: Report = {**previous, "snapshot": None, "result": PASSED, "problem": None, "warnings": []}
     report["format"] = STATE_FORMAT
-    report["started"] = datetime.now(timezone.utc).isoformat(timespec="seconds")
+    report["started"] = format_now()
     snapshot = None
     try:
         with workspace(settings.node.directory, is_scheduled=True) as directory:

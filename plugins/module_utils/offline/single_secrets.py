@@ -20,7 +20,6 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
@@ -28,7 +27,7 @@ from ..backup.fetch import FetchResult
 from ..base.errors import CustodesError, SecretsError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.text import escape_line
-from ..base.times import parse_time
+from ..base.times import format_now, parse_time
 from ..snapshot.manifest import taken_by
 from ..stores import open_store
 from ..stores.base import Store
@@ -110,7 +109,7 @@ class Job:
 
     def report(self, text: str) -> None:
         """Append a line to the progress file, because a module cannot print while it runs."""
-        append_line(self.directory / PROGRESS, f"{_now()} {escape_line(text)}")
+        append_line(self.directory / PROGRESS, f"{format_now()} {escape_line(text)}")
 
     def identify(self) -> dict[str, Any]:
         """Return the live cluster and the identity that this run has there."""
@@ -126,10 +125,6 @@ class Job:
             },
             "operator": {**taken_by(), **{name: token.get(name) for name in ("display_name", "entity_id")}},
         }
-
-
-def _now() -> str:
-    return datetime.now(timezone.utc).isoformat(timespec="seconds")
 
 
 def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_cluster: bool) -> dict[str, Any]:
@@ -160,7 +155,7 @@ def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_clu
         )
     header = {
         "comparison_id": os.urandom(8).hex(),
-        "compared_at": _now(),
+        "compared_at": format_now(),
         "cluster": cluster,
         "snapshot": facts,
         "counts": counts,
@@ -244,7 +239,7 @@ def run_restore(
             raise SecretsError(f"{snapshot.copy.entry.name} was replaced after the comparison. Nothing was changed.")
 
     def record(event: str, **facts: Any) -> None:
-        append_line(job.directory / RECORD, json.dumps({"time": _now(), "event": event, **facts}))
+        append_line(job.directory / RECORD, json.dumps({"time": format_now(), "event": event, **facts}))
 
     def keep_copy(path: str, content: Mapping[str, Any]) -> str:
         file = job.directory / f"replaced-{time.time_ns()}.vault"

@@ -18,7 +18,7 @@ from datetime import datetime, timedelta, timezone
 from typing import Any, Optional
 
 from ..base.errors import CaError, CustodesError
-from ..base.untrusted import parse_timestamp
+from ..base.times import format_utc, parse_timestamp
 from ..net.kubernetes_api import KubernetesApi, KubernetesError, build_path
 from ..net.kubernetes_objects import get_condition, get_field
 from .chain import Bundle, parse_certificates, verify_chain
@@ -155,13 +155,13 @@ class CertManager:
         status = certificate.get("status") or {}
         # cert-manager replaces a failed request only if it failed before this time, which has whole seconds.
         last_failure = parse_timestamp(status["lastFailureTime"]) if status.get("lastFailureTime") else 0
-        start = datetime.fromtimestamp(max(self._clock(), last_failure + 1), timezone.utc)
+        start = max(self._clock(), last_failure + 1)
         issuing = {
             "type": "Issuing",
             "status": "True",
             "reason": "ManuallyTriggered",
             "message": "Renewal requested by custodes.security_dr for a new root",
-            "lastTransitionTime": f"{start:%Y-%m-%dT%H:%M:%SZ}",
+            "lastTransitionTime": format_utc(start),
             "observedGeneration": get_field(certificate, "metadata", "generation"),
         }
         others = [condition for condition in status.get("conditions") or [] if condition.get("type") != "Issuing"]

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Mapping, Sequence
-from datetime import datetime, timezone
+from datetime import datetime
 from itertools import groupby
 from pathlib import Path
 from typing import Any
@@ -15,6 +15,7 @@ from typing import Any
 from ..base import charts
 from ..base.charts import Bar, duration
 from ..base.page import Page, svg_markup
+from ..base.times import format_time, to_unix_time
 from ..snapshot.manifest import Manifest
 from .record import CanaryRead, RecoveryRecord, Step
 from .report import RECOVERED, get_objective, list_other_safety_snapshots, step_detail, verdict
@@ -273,7 +274,7 @@ def _get_end_offset(record: RecoveryRecord, step: Step) -> float:
 
 
 def _format_time(timestamp: str) -> str:
-    return f"{datetime.fromisoformat(timestamp).astimezone(timezone.utc):%Y-%m-%d %H:%M:%S} UTC"
+    return format_time(to_unix_time(timestamp))
 
 
 PAGE = Page(Path(__file__).with_name("recovery.html.j2"), duration=duration, time=_format_time)

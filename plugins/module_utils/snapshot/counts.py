@@ -12,6 +12,7 @@ by Vault's barrier.
 from __future__ import annotations
 
 from ..base.errors import SnapshotCorruptError
+from ..base.untrusted import DataError, read_varint
 from .passport import KEY_ENTRIES, MAX_KEY_ENTRY_BYTES, PREFIXES, PassportCollector
 
 # physical/raft/snapshot.go reads with NewDelimitedReader(file, math.MaxInt32); bolt's MaxKeySize bounds the key.
@@ -160,17 +161,10 @@ class EntryCounter:
 
     def _uvarint(self, data: bytes, pos: int, start: int) -> tuple[int, int]:
         """Decode the number at pos; return it and the position after it."""
-        value = shift = 0
-        while shift < 35:
-            byte = data[pos]
-            pos += 1
-            value |= (byte & 0x7F) << shift
-            if byte < 0x80:
-                if value > MAX_ENTRY:
-                    break
-                return value, pos
-            shift += 7
-        raise self._malformed(start, f"has a length over {MAX_ENTRY} bytes")
+        try:
+            return read_varint(data, pos, MAX_ENTRY)
+        except DataError:
+            raise self._malformed(start, f"has a length over {MAX_ENTRY} bytes") from None
 
     def _check_text(self, key: bytes, start: int) -> None:
         try:

@@ -19,7 +19,8 @@ from ..base.errors import FileError, ManifestError, NewerFormatError, NewerManif
 from ..base.files import damaged_file_error, parse_json, read_json, write_json
 from ..base.formats import check_format
 from ..base.paths import remove_file
-from ..base.untrusted import DataError, parse_timestamp, sanitize
+from ..base.times import parse_timestamp
+from ..base.untrusted import DataError, sanitize
 from ..base.user import user_name
 from ..vault.products import OPENBAO, VAULT, detect_product, reports_seal_type
 from .archive import SnapshotInfo, verify_file

@@ -10,13 +10,12 @@ Vault 1.21, OpenBao 2.6 and 2.7). docs/reference/snapshot-manifest.md describes 
 from __future__ import annotations
 
 import hashlib
-import io
 import re
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import IO, Any, TypedDict
+from typing import Any, TypedDict
 
-from ..base.untrusted import MAX_ITEMS, load_json, sanitize
+from ..base.untrusted import MAX_ITEMS, load_json, read_varint, sanitize
 from .key_check import key_check_value
 
 SCHEMA = {
@@ -152,22 +151,10 @@ def is_root_lease_path(path: str) -> bool:
 def _read_field(message: bytes, *numbers: int) -> bytes:
     """Return a nested, length-delimited protobuf field. Raises IndexError (missing) or ValueError (malformed)."""
     for number in numbers:
-        stream = io.BytesIO(message)
-        while (tag := _read_varint(stream)) != number << 3 | 2:
-            (_read_delimited if tag & 7 else _read_varint)(stream)
-        message = _read_delimited(stream)
+        tag = start = end = 0
+        while tag != number << 3 | 2:
+            tag, start = read_varint(message, end, MAX_KEY_ENTRY_BYTES)
+            size, start = read_varint(message, start, MAX_KEY_ENTRY_BYTES)
+            end = start + size if tag & 7 else start
+        message = message[start:end]
     return message
-
-
-def _read_delimited(stream: IO[bytes]) -> bytes:
-    return stream.read(_read_varint(stream))
-
-
-def _read_varint(stream: IO[bytes]) -> int:
-    number = 0
-    for shift in range(0, 35, 7):
-        byte = stream.read(1)[0]
-        number |= (byte & 0x7F) << shift
-        if byte < 0x80 and number <= MAX_KEY_ENTRY_BYTES:
-            return number
-    raise ValueError("the number is too large")

@@ -18,7 +18,7 @@ from ..base.command_output import hide_in_output
 from ..base.errors import InvalidResponseError, ManifestError, RefusedError, StoreError
 from ..base.redaction import Redactor
 from ..base.text import escape_line
-from ..base.times import parse_retry_after
+from ..base.times import parse_datetime, parse_retry_after
 from ..base.untrusted import DataError, estimate_memory, join_chunks, limit_chunks
 from ..net.ca_file import find_system_trust_store
 from ..net.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
@@ -308,10 +308,10 @@ def timestamp(value: Any) -> datetime:
     # dateutil takes quadratic time for a long number, and blocks all threads meanwhile, so no deadline would apply.
     if isinstance(value, str) and len(value) > _MAX_TIMESTAMP_LENGTH:
         raise ValueError(f"a timestamp is longer than {_MAX_TIMESTAMP_LENGTH} characters")
-    # S3's XML has ISO 8601 times with Z. Before Python 3.11, fromisoformat does not support Z.
+    # S3's XML has ISO 8601 times with Z.
     if isinstance(value, str) and value.endswith("Z"):
         with suppress(ValueError):
-            return datetime.fromisoformat(f"{value[:-1]}+00:00")
+            return parse_datetime(value)
     parsed: datetime = parse_timestamp(value)
     return parsed
 

@@ -12,8 +12,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
 from ..base.errors import VaultApiError, VaultConfigError
-from ..base.times import parse_time
-from ..base.untrusted import DataError, check_types, parse_timestamp
+from ..base.times import parse_time, parse_timestamp
+from ..base.untrusted import DataError, check_types
 from .client import VaultClient
 from .responses import invalid_response_error
 

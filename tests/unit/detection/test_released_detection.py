@@ -26,6 +26,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.detect import Detect
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.watchdog import Watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, DetectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import (
     baseline,
     job,
@@ -183,7 +184,7 @@ def test_watchdog_continues_an_outage(tmp_path, received, samples):
     for _run in range(2):
         watchdog.run(settings, "1", lambda: NOW, lambda *_args: Response(503))
     assert received == waiting
-    alert = {"status": {"state": "active"}, "updatedAt": scan_state.format_utc(NOW)}
+    alert = {"status": {"state": "active"}, "updatedAt": format_utc(NOW)}
     watchdog.run(settings, "1", lambda: NOW, lambda *_args: Response(200, json.dumps([alert]).encode()))
     assert sorted((event["state"], event["fingerprint"]) for event in received[len(waiting) :]) == sorted(
         ("resolved", event["fingerprint"]) for event in waiting

@@ -14,6 +14,7 @@ from typing import Any, Optional
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import scan_state as module
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import slots
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import (
@@ -21,11 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fin
     Scan,
     create_finding,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import (
-    Event,
-    ScanState,
-    format_utc,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import Event, ScanState
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -26,6 +26,7 @@ from ...base.directories import MAX_DEPTH, Directory, copy_owner_and_mode, open_
 from ...base.errors import FileError, QuorumError
 from ...base.files import explain
 from ...base.paths import set_permissions
+from ...base.untrusted import read_varint
 from ...net.ports import probe_ports
 
 DATABASE, PEERS = "vault.db", Path("raft", "peers.json")
@@ -81,9 +82,9 @@ def _parse_configuration(data: bytes) -> tuple[int, list[dict[str, Any]]] | None
     try:
         while offset < len(data):
             if data[offset] == 0x08:  # field 1, the index
-                index, offset = _read_varint(data, offset + 1)
+                index, offset = read_varint(data, offset + 1)
             elif data[offset] == 0x12:  # field 2, a server
-                length, offset = _read_varint(data, offset + 1)
+                length, offset = read_varint(data, offset + 1)
                 peers.append(_parse_server(_read_bytes(data, offset, length)))
                 offset += length
             else:  # The next key in the file begins here.
@@ -97,7 +98,7 @@ def _parse_server(data: bytes) -> dict[str, Any]:
     suffrage, texts, offset = 0, {}, 0
     while offset < len(data):
         field, offset = data[offset], offset + 1
-        number, offset = _read_varint(data, offset)
+        number, offset = read_varint(data, offset)
         if field == 0x08:
             suffrage = number
         elif field in (0x12, 0x1A):
@@ -113,16 +114,6 @@ def _read_bytes(data: bytes, offset: int, length: int) -> bytes:
     if offset + length > len(data):
         raise ValueError(length)
     return data[offset : offset + length]
-
-
-def _read_varint(data: bytes, offset: int) -> tuple[int, int]:
-    """Return the protobuf varint at this offset, and the offset after it."""
-    value = shift = 0
-    while True:
-        byte = data[offset]
-        value, shift, offset = value | (byte & 0x7F) << shift, shift + 7, offset + 1
-        if not byte & 0x80:
-            return value, offset
 
 
 def is_in_use(database: Path) -> bool:
