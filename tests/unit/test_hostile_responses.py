@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     AlertingError,
     CaError,
     LogsError,
+    S3Error,
     StoreError,
     VaultApiError,
     VaultConfigError,
@@ -28,7 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http, Prometheus
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket, S3Error
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection

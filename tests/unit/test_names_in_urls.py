@@ -8,9 +8,13 @@ from __future__ import annotations
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError, VaultApiError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    KubernetesError,
+    StoreError,
+    VaultApiError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import retention
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesError, build_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import build_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from unit.vault.fake import FakeVault, errors
 

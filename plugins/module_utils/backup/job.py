@@ -18,8 +18,16 @@ from pathlib import Path
 from typing import Any
 
 from ..base import textfile
-from ..base.errors import CustodesError, FileError, NewerFormatError, SnapshotError, StoreError, VaultConfigError
-from ..base.run_lock import BusyError, locked
+from ..base.errors import (
+    BusyError,
+    CustodesError,
+    FileError,
+    NewerFormatError,
+    SnapshotError,
+    StoreError,
+    VaultConfigError,
+)
+from ..base.run_lock import locked
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest, Origin, build_manifest
 from ..vault import auth

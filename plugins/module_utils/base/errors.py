@@ -194,3 +194,55 @@ class VaultApiError(VaultError):
         super().__init__(message)
         self.status = status
         self.errors = list(errors or [])
+
+
+class BusyError(FileError):
+    """Another run is in progress."""
+
+
+class KubectlError(CustodesError):
+    """kubectl failed. `reason` is the status of the API server, such as NotFound or Forbidden, or is empty."""
+
+    def __init__(self, message: str, reason: str = "") -> None:
+        super().__init__(message)
+        self.reason = reason
+
+
+class KubernetesError(CaError):
+    """A request to a Kubernetes API server failed. `status` is the HTTP status, or 0 if there is no valid response."""
+
+    def __init__(self, message: str, status: int = 0) -> None:
+        super().__init__(message)
+        self.status = status
+
+
+class S3Error(StoreError):
+    """An S3 service returned an error.
+
+    Attributes:
+        code: S3 error code, such as ``NoSuchKey``.
+        status: HTTP status.
+        recognized: True if the cause is known, and the message includes the next step.
+    """
+
+    def __init__(self, message: str, code: str, status: int, recognized: bool = False) -> None:
+        super().__init__(message)
+        self.code = code
+        self.status = status
+        self.recognized = recognized
+
+
+class S3RefusedError(S3Error, RefusedError):
+    """The service denies access, or has archived the object."""
+
+
+class BaselineMissing(DetectionError):  # noqa: N818 - names the state, as the report does
+    """No baseline exists at that path."""
+
+
+class BaselineDamaged(DetectionError):  # noqa: N818
+    """A baseline exists but cannot be read or trusted."""
+
+
+class BaselineTooNew(DetectionError):  # noqa: N818
+    """A later release has written the baseline."""

@@ -10,15 +10,11 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-from .errors import FileError
+from .errors import BusyError, FileError
 from .files import Name, explain
 from .paths import make_directory, open_file
 
 LOCK = "run.lock"
-
-
-class BusyError(FileError):
-    """Another run is in progress."""
 
 
 @contextmanager

@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional
 
-from ..base.errors import DetectionError
+from ..base.errors import BaselineDamaged, BaselineMissing, BaselineTooNew
 from ..base.files import Name, explain, new_file
 from ..base.times import format_utc, parse_timestamp
 from ..base.untrusted import load_json
@@ -41,18 +41,6 @@ _FILE = re.compile(rb'\{"sha256":"([0-9a-f]{64})","baseline":(\{.*\})\}\n\Z', re
 _FIELD_TYPES = (str, str, str, int, int, int, str)
 _EMPTY_SHA256 = hashlib.sha256(b"").hexdigest()
 _CONSEQUENCE = "No changed file or account is reported until you run: custodes detect --rebaseline"
-
-
-class BaselineMissing(DetectionError):  # noqa: N818 - names the state, as the report does
-    """No baseline exists at that path."""
-
-
-class BaselineDamaged(DetectionError):  # noqa: N818
-    """A baseline exists but cannot be read or trusted."""
-
-
-class BaselineTooNew(DetectionError):  # noqa: N818
-    """A later release has written the baseline."""
 
 
 class Baseline(NamedTuple):

@@ -10,9 +10,9 @@ from collections.abc import Iterable, Mapping
 from contextlib import nullcontext
 from typing import Any, NamedTuple, Optional
 
-from ..base.errors import FileError
+from ..base.errors import BaselineDamaged, BaselineMissing, BaselineTooNew, FileError
 from . import allowlist, baseline, earlier_baseline, programs, sweep
-from .baseline import Baseline, BaselineDamaged, BaselineMissing, BaselineTooNew
+from .baseline import Baseline
 from .findings import Finding, Scan, create_finding
 from .inventory import Inventory, Reader, empty_inventory, merge
 from .items import Item

@@ -11,13 +11,13 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from typing import Any, Optional
 
-from ..base.errors import CustodesError, DetectionError, FileError
-from ..base.run_lock import BusyError, locked
+from ..base.errors import BaselineDamaged, BaselineMissing, BusyError, CustodesError, DetectionError, FileError
+from ..base.run_lock import locked
 from ..base.times import format_utc
 from ..notify import delivery, spool
 from . import alert_log as alerts
 from . import baseline, earlier_baseline, programs, sweep
-from .baseline import Baseline, BaselineDamaged, BaselineMissing
+from .baseline import Baseline
 from .findings import Finding, Scan, create_finding, one_line
 from .host_scan import ScanResult, collect_inventory, list_listeners, scan_host, write_baseline
 from .inventory import Inventory, Reader

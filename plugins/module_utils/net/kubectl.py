@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from typing import IO, Any, ClassVar, Optional
 
 from ..base.command_output import hide_in_output
-from ..base.errors import CustodesError
+from ..base.errors import KubectlError
 from ..base.text import shorten_output
 from ..base.untrusted import DataError, load_json
 
@@ -35,14 +35,6 @@ _NOISE = r'(?m)^(?:[EWI]\d{4} .*|\{| *\}| {4,}".*)$'
 
 # kubectl ignores its standard input. The shell stops kubectl when this process closes the pipe, or is killed.
 _UNTIL_STDIN_CLOSES = '"$@" & exec >&- 2>&-; read -r line; kill $!'
-
-
-class KubectlError(CustodesError):
-    """A command failed. `reason` is the status of the API server, such as NotFound or Forbidden, or is empty."""
-
-    def __init__(self, message: str, reason: str = "") -> None:
-        super().__init__(message)
-        self.reason = reason
 
 
 @dataclass(frozen=True)

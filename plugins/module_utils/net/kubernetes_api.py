@@ -18,7 +18,7 @@ from http.client import HTTPException
 from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
-from ..base.errors import CaError
+from ..base.errors import CaError, KubernetesError
 from ..base.redaction import HIDDEN
 from ..base.untrusted import DataError, check_encoding, estimate_memory, join_chunks, limit_chunks, load_json
 from .deadline import finish_in_time
@@ -47,14 +47,6 @@ _SETTINGS = {
     "validate_certs": "verify_ssl",
     "proxy": "proxy",
 }
-
-
-class KubernetesError(CaError):
-    """A request failed. `status` is the HTTP status, or 0 if there is no valid response."""
-
-    def __init__(self, message: str, status: int = 0) -> None:
-        super().__init__(message)
-        self.status = status
 
 
 class InvalidResponseError(KubernetesError):

@@ -17,10 +17,17 @@ from ..backup.catalog import isolate_store, iter_valid_copies, list_copies
 from ..backup.fetch import FetchResult
 from ..backup.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..base import textfile
-from ..base.errors import ConfigError, ContentError, CustodesError, FileError, RestoredNodeError, VaultPermissionError
+from ..base.errors import (
+    BusyError,
+    ConfigError,
+    ContentError,
+    CustodesError,
+    FileError,
+    RestoredNodeError,
+    VaultPermissionError,
+)
 from ..base.files import read_own_json, write_json
 from ..base.formats import check_format
-from ..base.run_lock import BusyError
 from ..base.settings import Kind, read
 from ..base.times import format_now
 from ..base.untrusted import sanitize

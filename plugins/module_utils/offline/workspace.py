@@ -15,10 +15,9 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from ..base.errors import FileError, RestoredNodeError
+from ..base.errors import BusyError, FileError, RestoredNodeError
 from ..base.files import explain
 from ..base.paths import make_directory, open_file, open_private_directory, remove_tree
-from ..base.run_lock import BusyError
 
 DISK_FACTOR = 5
 """Disk space as a multiple of the uncompressed data: the download, the server's copies of it, and its database."""

@@ -17,9 +17,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from typing import Any, Optional
 
-from ..base.errors import CaError, CustodesError
+from ..base.errors import CaError, CustodesError, KubernetesError
 from ..base.times import format_utc, parse_timestamp
-from ..net.kubernetes_api import KubernetesApi, KubernetesError, build_path
+from ..net.kubernetes_api import KubernetesApi, build_path
 from ..net.kubernetes_objects import get_condition, get_field
 from .chain import Bundle, parse_certificates, verify_chain
 

@@ -15,8 +15,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Optional
 
-from ..base.errors import CaError, TlsError
-from ..net.kubernetes_api import InvalidResponseError, KubernetesApi, KubernetesError, build_path
+from ..base.errors import CaError, KubernetesError, TlsError
+from ..net.kubernetes_api import InvalidResponseError, KubernetesApi, build_path
 from ..net.kubernetes_objects import get_condition, get_field
 from .roots import Root, reject_expired
 from .store_files import parse_replaceable, reject_unlisted

@@ -11,8 +11,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Optional
 
+from ..base.errors import KubectlError
 from ..base.untrusted import DataError, load_json
-from ..net.kubectl import KubectlError
 from ..vault.statefulset import StatefulSet
 from .node_checks import MAX_AUDIT_DEVICES, STREAMS
 

@@ -12,14 +12,14 @@ from io import BytesIO
 from typing import Any
 from urllib.parse import quote, urlencode
 
-from ..base.errors import ManifestError, RefusedError, StoreError
+from ..base.errors import ManifestError, RefusedError, S3Error, S3RefusedError, StoreError
 from ..base.times import seconds_until
 from ..net.deadline import SlowResponseError
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import SUFFIX, cluster_in_name
 from .base import MANIFEST_SUFFIX, MAX_NAME_BYTES, StoredSnapshot, describe_object, is_valid_name, limit_size
 from .objects import ObjectStore
-from .s3_client import Bucket, S3Error, S3RefusedError, quote_safely
+from .s3_client import Bucket, quote_safely
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
 
 Response = Mapping[str, Any]

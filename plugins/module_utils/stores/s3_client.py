@@ -15,7 +15,7 @@ from functools import partial
 from typing import Any
 
 from ..base.command_output import hide_in_output
-from ..base.errors import InvalidResponseError, ManifestError, RefusedError, StoreError
+from ..base.errors import InvalidResponseError, ManifestError, S3Error, S3RefusedError, StoreError
 from ..base.redaction import Redactor
 from ..base.text import escape_line
 from ..base.times import parse_datetime, parse_retry_after
@@ -70,26 +70,6 @@ _CREDENTIAL_ERRORS = {
 }
 _KMS_KEY_ERRORS = {"KMS.DisabledException", "KMS.NotFoundException", "KMS.KMSInvalidStateException"}
 _THROTTLING_ERRORS = {"SlowDown", "Throttling", "RequestLimitExceeded", "TooManyRequests", "KMS.ThrottlingException"}
-
-
-class S3Error(StoreError):
-    """The service returned an error.
-
-    Attributes:
-        code: S3 error code, such as ``NoSuchKey``.
-        status: HTTP status.
-        recognized: True if the cause is known, and the message includes the next step.
-    """
-
-    def __init__(self, message: str, code: str, status: int, recognized: bool = False) -> None:
-        super().__init__(message)
-        self.code = code
-        self.status = status
-        self.recognized = recognized
-
-
-class S3RefusedError(S3Error, RefusedError):
-    """The service denies access, or has archived the object."""
 
 
 class InvalidObjectError(StoreError, ManifestError):

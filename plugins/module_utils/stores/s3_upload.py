@@ -16,9 +16,9 @@ from dataclasses import dataclass
 from io import BytesIO
 from typing import Any, TypeVar
 
-from ..base.errors import StoreError
+from ..base.errors import S3Error, StoreError
 from ..net.deadline import start_in_thread
-from .s3_client import Bucket, S3Error
+from .s3_client import Bucket
 
 PART = 8 * 2**20
 """Default size of a part in bytes. Each upload has three parts in memory, and there can be several uploads."""

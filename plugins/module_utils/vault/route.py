@@ -10,8 +10,8 @@ import socket
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ..base.errors import VaultConfigError, VaultError, VaultUnreachableError
-from ..net.kubectl import KubectlError, PortForward
+from ..base.errors import KubectlError, VaultConfigError, VaultError, VaultUnreachableError
+from ..net.kubectl import PortForward
 from .connection import Connection
 from .statefulset import make_kubectl, read_statefulset
 

@@ -12,7 +12,8 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from typing import IO, Any, Optional
 
-from ..net.kubectl import REQUEST_TIMEOUT, Kubectl, KubectlError
+from ..base.errors import KubectlError
+from ..net.kubectl import REQUEST_TIMEOUT, Kubectl
 from ..net.kubernetes_objects import get_field, get_phase
 
 _METADATA = {"name": str, "uid": str, "deletionTimestamp": str}

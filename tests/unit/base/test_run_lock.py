@@ -11,8 +11,8 @@ import stat
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.run_lock import LOCK, BusyError, locked
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import BusyError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.run_lock import LOCK, locked
 
 
 def test_error_names_the_process_that_holds_the_lock(tmp_path: Path) -> None:

@@ -14,12 +14,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    BaselineDamaged,
+    BaselineMissing,
+    FileError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import baseline, excerpt
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.baseline import (
     Baseline,
-    BaselineDamaged,
-    BaselineMissing,
     build_items,
     compare,
     diff_items,

@@ -18,8 +18,12 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, detect
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.run_lock import BusyError, locked
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    BusyError,
+    DetectionError,
+    FileError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.run_lock import locked
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import baseline, job, programs
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import listeners, processes

@@ -8,7 +8,7 @@ from __future__ import annotations
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import KubectlError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import KubectlError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pods import lock_pods
 
 

@@ -17,11 +17,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listin
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.take import Upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import _find_existing
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import S3Error
 from unit.backup.test_fetch import DAY, add
 from unit.backup.world import CLUSTER_ID, NOW, MemoryStore
 from unit.test_untrusted import hostile

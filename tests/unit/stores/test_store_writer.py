@@ -26,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listin
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     FileError,
+    S3Error,
     SnapshotMismatchError,
     StoreError,
 )
@@ -34,7 +35,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores import
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_upload import is_stored
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from botocore.response import StreamingBody

@@ -15,8 +15,7 @@ import tempfile
 from collections.abc import Mapping
 from typing import Any
 
-from ...base.errors import QuorumError
-from ...net.kubectl import KubectlError
+from ...base.errors import KubectlError, QuorumError
 from ...vault.statefulset import StatefulSet
 from .directory import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, find_peers
 
