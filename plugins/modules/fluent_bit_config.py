@@ -16,7 +16,7 @@ description:
   - If a step fails, the module restores all files. If Fluent Bit was running before, the module then restarts it. If
     Fluent Bit was not running, the module stops and disables the service.
   - If a run is interrupted, the next run completes the remaining steps.
-  - C(docs/guides/logs.md) describes how each output type handles rejected lines.
+  - C(docs/reference/log-limits.md) describes how each output type handles rejected lines.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

@@ -6,7 +6,7 @@ fluent_bit_state: present
 fluent_bit_inputs:
   - type: journal
 
-# Two backends on separate infrastructure: {type: loki, host: …, port: …, token_env: LOKI_TOKEN}. docs/guides/logs.md has all options.
+# Two backends on separate infrastructure: {type: loki, host: …, port: …, token_env: LOKI_TOKEN}. docs/guides/logs.md has examples.
 fluent_bit_primary: {}
 fluent_bit_secondary: {}
 # Tokens and passwords, keyed by the name in token_env. Encrypt them with ansible-vault.

@@ -5,7 +5,7 @@ argument_specs:
     description:
       - Configures Fluent Bit on hosts with systemd, or writes its configuration as a ConfigMap for Kubernetes.
       - Rejects settings that would silently drop log lines. In that case, the running configuration stays unchanged.
-      - C(docs/guides/logs.md) describes the keys of the dictionary options. Unknown keys are rejected.
+      - M(custodes.security_dr.fluent_bit_config) lists the keys of the dictionary options, and C(docs/guides/logs.md) has examples. Unknown keys are rejected.
     options:
       fluent_bit_state:
         description: If V(absent), the role stops Fluent Bit and removes its configuration. The queues and the local log file are kept.
