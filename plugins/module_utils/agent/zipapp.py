@@ -142,8 +142,20 @@ def build_for_pod(interpreter: str) -> bytes:
     `kubectl apply` copies a ConfigMap into an annotation, which is limited to 256 KiB. Compressing the sources as one
     nested archive saves a quarter of the size, compared to compressing each file.
     """
-    files = {"__main__.py": _POD_MAIN.encode(), f"{PACKAGE}.zip": _pack(_package_sources(read_package_file, pod))}
+    sources = {path: _shorten_docstrings(code) for path, code in _package_sources(read_package_file, pod).items()}
+    files = {"__main__.py": _POD_MAIN.encode(), f"{PACKAGE}.zip": _pack(sources)}
     return _pack(files, _make_shebang(interpreter), zipfile.ZIP_DEFLATED)
+
+
+def _shorten_docstrings(code: bytes) -> bytes:
+    """Keep only the first line of each docstring. The line numbers in a traceback stay right."""
+    lines = code.split(b"\n")
+    for node in _walk_statements(ast.parse(code)):
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+            first, last = node.lineno, node.end_lineno or node.lineno
+            if last > first:
+                lines[first:last] = [*[b""] * (last - first - 1), b'"""']
+    return b"\n".join(lines)
 
 
 def _walk_statements(node: ast.AST) -> Iterator[ast.AST]:
@@ -169,7 +181,7 @@ def _pack(files: Mapping[str, bytes], prefix: bytes = b"", compression: int = zi
         for path, code in sorted(files.items()):
             entry = zipfile.ZipInfo(path, EPOCH)
             entry.external_attr = 0o644 << 16
-            archive.writestr(entry, code, compression, compresslevel=9)
+            archive.writestr(entry, code, compression)
     return buffer.getvalue()
 
 
