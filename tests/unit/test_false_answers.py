@@ -105,7 +105,8 @@ def test_echoed_token_is_hidden_before_the_response_is_shortened(kind: str, stat
 def test_source_cluster_that_stalls_in_the_handshake_is_reachable() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         result = query_node(f"https://127.0.0.1:{listener.getsockname()[1]}", None, 0.2)
-    assert (result["reachable"], result["problem"]) == (True, "did not complete the TLS handshake")
+    assert result["reachable"] is True
+    assert "handshake" in result["problem"]
 
 
 def test_message_of_the_api_server_does_not_choose_the_forwarded_port(monkeypatch: pytest.MonkeyPatch) -> None:

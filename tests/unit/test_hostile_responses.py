@@ -120,9 +120,9 @@ def test_s3_listing_of_100_000_objects_is_complete() -> None:
 @pytest.mark.slow
 def test_step_ca_listing_has_a_total_limit() -> None:
     page = b'{"nextCursor": "a", "provisioners": [{"name": "%s"}]}' % (b"x" * MIB)
-    session = Mock(request=lambda *_arguments, **_options: Mock(status_code=200, content=page))
+    send = Mock(return_value=Mock(status=200, body=page))
     with pytest.raises(CaError, match="more than 64 MiB"):
-        StepCa("https://127.0.0.1", session=session).provisioners()
+        StepCa("https://127.0.0.1", send=send).provisioners()
 
 
 def test_s3_listing_follows_a_token_without_the_truncation_flag() -> None:

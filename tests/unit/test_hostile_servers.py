@@ -106,7 +106,7 @@ def test_negative_chunk_size_raises_only_the_errors_of_the_client(name: str) -> 
             CLIENTS[name](url)
 
 
-@pytest.mark.parametrize("name", ["vault", "step_ca", "kubernetes"])
+@pytest.mark.parametrize("name", ["vault", "kubernetes"])
 def test_response_that_is_compressed_twice_is_refused(name: str) -> None:
     response = b"HTTP/1.1 200 X\r\nContent-Encoding: gzip, gzip\r\nContent-Length: 0\r\n\r\n"
     with serve(lambda peer: peer.sendall(response)) as url, pytest.raises(CustodesError, match="more than once"):

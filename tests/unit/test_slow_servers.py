@@ -16,6 +16,7 @@ import urllib3
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import deadline, kubernetes_api
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import _check_kms
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
@@ -86,4 +87,12 @@ def test_slow_response_is_an_error(url: str, send: Callable[[str], None]) -> Non
 @pytest.mark.slow
 @pytest.mark.parametrize("url", ["headers"], indirect=True)
 def test_slow_kms_is_reported_as_a_problem(url: str) -> None:
-    assert _check_kms(url) == {"problem": "SlowResponseError"}
+    assert _check_kms(url) == {"problem": "timed out"}
+
+
+@pytest.mark.slow
+def test_slow_node_of_the_source_cluster_is_reachable_and_does_not_hide_the_others(url: str) -> None:
+    slow, other = query_nodes([url, "other"], None, TIMEOUT)
+    assert (slow["reachable"], slow["cluster_id"], other["reachable"]) == (True, None, False)
+    assert slow["problem"]
+    assert query_nodes([], None, TIMEOUT) == []

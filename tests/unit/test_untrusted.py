@@ -142,8 +142,7 @@ def read_receiver(body: bytes) -> object:
 
 
 def read_step_ca(body: bytes) -> object:
-    session = SimpleNamespace(request=lambda *_request, **_options: SimpleNamespace(status_code=200, content=body))
-    server = step_ca.StepCa("https://ca", None, session=session)
+    server = step_ca.StepCa("https://ca", send=lambda *_request, **_options: Response(200, body))
     return server.provisioners(), server.describe_issuers()
 
 
@@ -320,12 +319,15 @@ def test_decompressed_responses_are_bounded(
     client = vault_client.VaultClient(vault_client.Connection(server.url, retries=0))
     authority = step_ca.StepCa("https://127.0.0.1", None)
     authority.url = server.url
-    for read in (lambda: client.request("GET", "sys/leader"), authority.check_health):
-        with pytest.raises(CustodesError, match="larger than 1000 bytes"):
-            read()
+    with pytest.raises(CustodesError, match="larger than 1000 bytes"):
+        client.request("GET", "sys/leader")
     if status == 200:
         with client.download("sys/storage/raft/snapshot", 5) as chunks:
             assert len(b"".join(chunks)) == 2002
+    # The step-ca client neither requests nor expands a compressed response.
+    server.body, server.headers = gzip.decompress(server.body), {}
+    with pytest.raises(CustodesError, match="larger than 1000 bytes"):
+        authority.check_health()
 
 
 @pytest.mark.usefixtures("clean")

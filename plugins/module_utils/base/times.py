@@ -97,7 +97,7 @@ def seconds_until(http_date: object) -> int | None:
 
     try:
         return round(parsedate_to_datetime(str(http_date)).timestamp() - time.time())
-    except (TypeError, ValueError, OverflowError):
+    except (TypeError, ValueError, IndexError, OverflowError):
         return None
 
 

@@ -11,16 +11,13 @@ Sources: Loki's and Elasticsearch's HTTP API documentation.
 from __future__ import annotations
 
 import base64
-import http.client
 import json
 import os
 import re
 import secrets
 import ssl
 import time
-import urllib.error
 import urllib.parse
-import urllib.request
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -29,9 +26,10 @@ from typing import Any, NamedTuple, Optional
 from ..base.errors import HttpError, LogsError, ResponseTooLargeError
 from ..base.input_files import open_input
 from ..base.redaction import Redactor
-from ..base.untrusted import DataError, check_types, check_value_count, load_json, read_response
+from ..base.untrusted import DataError, check_types, check_value_count, load_json
+from ..net import http_api, transport
 from ..net.ca_file import create_tls_context
-from ..net.deadline import TIMEOUTS_PER_REQUEST, finish_in_time
+from ..net.deadline import TIMEOUTS_PER_REQUEST
 from .marker import is_marker_line
 from .search_queries import MAX_HITS, find_candidates
 
@@ -329,9 +327,9 @@ def call_api(backend: Backend, method: str, path: str, body: Any = None) -> Any:
         raise
 
 
-def _read_reason(error: urllib.error.HTTPError, backend: Backend) -> str:
-    with suppress(OSError, http.client.HTTPException, ValueError, LookupError, TypeError):
-        cause = load_json(finish_in_time(lambda: read_response(error.fp, 65536), backend.timeout))["error"]
+def _read_reason(body: bytes, backend: Backend) -> str:
+    with suppress(ValueError, LookupError, TypeError):
+        cause = load_json(body[:65536])["error"]
         # The innermost cause is the most specific one.
         while isinstance(cause, dict) and cause.get("caused_by"):
             cause = cause["caused_by"]
@@ -364,32 +362,18 @@ def _fetch(backend: Backend, address: str, body: Any = None, method: Optional[st
     data = None if body is None else json.dumps(body).encode()
     if data is not None:
         headers["Content-Type"] = "application/json"
-    request = urllib.request.Request(address, data, headers, method=method)  # noqa: S310 - the scheme was checked
-    # The proxy in http_proxy would see the credentials.
-    proxy = urllib.request.ProxyHandler(None if address.startswith("https:") else {})
-    tls = urllib.request.HTTPSHandler(context=_create_tls_context(backend))
-    opener = urllib.request.build_opener(_NoRedirect, proxy, tls)
-
-    def send() -> bytes:
-        with opener.open(request, timeout=backend.timeout) as response:
-            return read_response(response, MAX_RESPONSE)
-
+    verb, context = method or ("GET" if data is None else "POST"), _create_tls_context(backend)
     try:
-        return finish_in_time(send, backend.timeout)
-    except urllib.error.HTTPError as error:
-        hint = "Check its credentials." if error.code in (401, 403) else "Check the url option."
-        if error.code == 429 or error.code >= 500:
-            hint = "It is reachable, but temporarily unavailable."
-        failure = HttpError(f"{_describe_backend(backend)} returned HTTP {error.code}. {hint}")
-        failure.status, failure.reason = error.code, _read_reason(error, backend) if method else ""
-        raise failure from error
-    except (OSError, http.client.HTTPException, ValueError) as error:
-        reason = getattr(error, "reason", None) or str(error) or error.__class__.__name__
-        raise LogsError(f"{_describe_backend(backend)} is not responding: {reason}.") from error
-
-
-class _NoRedirect(urllib.request.HTTPRedirectHandler):
-    """Do not follow redirects: the token is meant for the configured address only."""
-
-    def redirect_request(self, *_arguments: Any) -> None:
-        return None
+        response = http_api.request(
+            verb, address, backend.timeout, MAX_RESPONSE, data, headers, context=context, use_proxy=True
+        )
+    except transport.HttpError as error:
+        raise LogsError(f"{_describe_backend(backend)} is not responding: {error.reason}.") from error
+    if 200 <= response.status < 300:
+        return response.body
+    hint = "Check its credentials." if response.status in (401, 403) else "Check the url option."
+    if response.status == 429 or response.status >= 500:
+        hint = "It is reachable, but temporarily unavailable."
+    failure = HttpError(f"{_describe_backend(backend)} returned HTTP {response.status}. {hint}")
+    failure.status, failure.reason = response.status, _read_reason(response.body, backend) if method else ""
+    raise failure

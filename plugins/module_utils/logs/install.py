@@ -9,11 +9,9 @@ the service if the files changed after the service started.
 
 from __future__ import annotations
 
-import http.client
 import os
 import re
 import time
-import urllib.request
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
@@ -23,9 +21,9 @@ from ..base.errors import FileError, LogsError
 from ..base.files import explain, new_file
 from ..base.owned_files import NOT_OURS
 from ..base.paths import discard_tree, is_masked, make_directory, open_for_reading, remove_file
-from ..base.untrusted import MAX_BYTES, read_response
+from ..base.untrusted import MAX_BYTES
 from ..base.validation import make_validation_directory
-from ..net.deadline import finish_in_time
+from ..net import http_api, transport
 from .outputs import PRIMARY, SECONDARY
 
 CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str]]
@@ -95,17 +93,9 @@ def environment_file(secrets: Mapping[str, str]) -> str:
 
 def metrics_ready(url: str) -> bool:
     """Return whether Fluent Bit's metrics list both outputs."""
-
-    def read() -> str:
-        # Use no proxy and follow no redirect: the address is local, and another user may listen on it.
-        opener = urllib.request.OpenerDirector()
-        opener.add_handler(urllib.request.HTTPHandler())
-        with opener.open(url, timeout=2) as response:
-            return read_response(response, MAX_BYTES).decode(errors="replace")
-
     try:
-        text = finish_in_time(read, 2)
-    except (OSError, ValueError, http.client.HTTPException):
+        text = http_api.request("GET", url, 2, MAX_BYTES).body.decode(errors="replace")
+    except transport.HttpError:
         # Fluent Bit is not up yet, or another service uses the port.
         return False
     return all(f'name="{alias}"' in text for alias in (PRIMARY, SECONDARY))

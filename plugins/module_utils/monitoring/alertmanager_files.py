@@ -94,7 +94,7 @@ class AlertmanagerServer:
                 status, body = self._http(method, path)
                 break
             except AlertingError as error:
-                reason = getattr(error.__cause__, "reason", None)
+                reason = getattr(error.__cause__, "__cause__", None)
                 if not isinstance(reason, ConnectionRefusedError) or self._monotonic() >= deadline:
                     raise AlertingError(
                         f"{error} Set 'reload: false' to write the files without contacting Alertmanager."

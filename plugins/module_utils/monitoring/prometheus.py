@@ -9,20 +9,17 @@ import base64
 import json
 import re
 import ssl
-import urllib.error
-import urllib.request
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
-from http.client import HTTPException
 from typing import Any
 from urllib.parse import urlencode
 
 from ..base.errors import AlertingError
 from ..base.redaction import HIDDEN, hide_url
 from ..base.times import parse_timestamp
-from ..base.untrusted import DataError, load_json, read_response
+from ..base.untrusted import DataError, load_json
+from ..net import http_api, transport
 from ..net.ca_file import create_tls_context
-from ..net.deadline import finish_in_time
 
 Response = tuple[int, str]
 """An HTTP status and a body."""
@@ -81,7 +78,7 @@ class Http:
             raise AlertingError(
                 f"{url!r} is not a valid address for {server_name}: use http://HOST:PORT or https://HOST:PORT."
             )
-        # urllib does not send these credentials, and its error would quote a part of the password.
+        # The transport would not send these credentials.
         if "@" in url.split("/")[2]:
             raise AlertingError(
                 f"Cannot use {hide_url(url)} for {server_name}: the address contains credentials. Use the options for "
@@ -98,28 +95,24 @@ class Http:
         try:
             # Loading the system's CA certificates takes up to 0.1 s, and plain HTTP does not need them.
             is_plain_http = self.url.startswith("http://") and not ca_cert
-            context = context or (None if is_plain_http else create_tls_context(ca_cert))
+            self._context = context or (None if is_plain_http else create_tls_context(ca_cert))
         except OSError as error:
             raise AlertingError(f"Cannot use the CA certificates {ca_cert}: {error.strerror or error}.") from error
-        self._opener = urllib.request.build_opener(
-            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context), _NoRedirect()
-        )
 
     def __call__(self, method: str, path: str, body: Any = None) -> Response:
         """Send a request (JSON body optional) and return the response. Raises AlertingError if there is no response."""
         content = None if body is None else json.dumps(body).encode()
         headers = self._headers if body is None else {**self._headers, "Content-Type": "application/json"}
-        request = urllib.request.Request(self.url + path, content, method=method, headers=headers)  # noqa: S310
+        url, limit = self.url + path, self._max_bytes
         try:
-            status, text = finish_in_time(lambda: self._send(request), self._timeout)
-        except (OSError, ValueError, HTTPException) as error:
-            reason = getattr(error, "reason", None) or error
+            response = http_api.request(method, url, self._timeout, limit, content, headers, context=self._context)
+        except transport.HttpError as error:
             # Hide the path and the query, because they may contain a secret.
-            safe_url = hide_url(self.url)
             raise AlertingError(
-                f"{self._server_name} is not responding at {safe_url}: {reason}. "
+                f"{self._server_name} is not responding at {hide_url(self.url)}: {error.reason}. "
                 "Is it running, and is this its address?"
             ) from error
+        status, text = response.status, response.body.decode(errors="replace")
         # Messages quote only the beginning of a response. A module cannot recognize a token that is cut off there.
         token = self._headers.get("Authorization", "").partition(" ")[2].removeprefix("token=")
         if status >= 300:
@@ -127,19 +120,6 @@ class Http:
             path = "".join(self.url.split("/", 3)[3:])
             text = text.replace(path, HIDDEN) if len(path) >= _MIN_TOKEN_LENGTH else text
         return status, text.replace(token, HIDDEN) if len(token) >= _MIN_TOKEN_LENGTH else text
-
-    def _send(self, request: urllib.request.Request) -> Response:
-        try:
-            with self._opener.open(request, timeout=self._timeout) as response:
-                return response.status, read_response(response, self._max_bytes).decode(errors="replace")
-        except urllib.error.HTTPError as error:
-            with error:
-                return error.code, read_response(error.fp, self._max_bytes).decode(errors="replace")
-
-
-class _NoRedirect(urllib.request.HTTPRedirectHandler):
-    def redirect_request(self, *args: Any, **kwargs: Any) -> None:
-        """Do not follow redirects: the credentials are meant for the given address only."""
 
 
 @dataclass(frozen=True)

@@ -84,24 +84,13 @@ def finish_in_time(request: Callable[[], _T], timeout: float) -> _T:
             thread.
         OSError: see `convert_parser_errors`.
     """
-    results: list[_T] = []
-    errors: list[BaseException] = []
-
-    def run() -> None:
-        try:
-            results.append(convert_parser_errors(request))
-        except BaseException as error:  # noqa: BLE001 - the calling thread raises it
-            errors.append(error)
+    from concurrent.futures import wait  # noqa: PLC0415 - a host scan does not need it
 
     seconds = TIMEOUTS_PER_REQUEST * timeout
-    thread = threading.Thread(target=run, daemon=True)
-    thread.start()
-    thread.join(seconds)
-    if errors:
-        raise errors[0]
-    if not results:
+    future: Future[_T] = start_in_thread(convert_parser_errors, request)
+    if not wait([future], seconds).done:
         raise SlowResponseError(f"the response was not complete after {seconds:g} seconds")
-    return results[0]
+    return future.result()
 
 
 def start_in_thread(function: Callable[..., _T], *arguments: Any) -> Future[_T]:

@@ -1,10 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Send one HTTP request with a strict deadline. Error messages contain no secrets.
+"""Send one HTTP request with a strict deadline, and follow no redirect.
 
-Certificates are always verified. Redirects are not followed. Environment variables for proxies, CA bundles and TLS key
-logs are ignored. Messages never contain the path of a URL, because the path of a webhook may be a secret.
+Messages never contain the path of a URL, because the path of a webhook may be a secret. get(), post() and fetch() serve
+unattended jobs: they ignore the environment variables for proxies, CA bundles and TLS key logs.
 """
 
 from __future__ import annotations
@@ -23,15 +23,10 @@ from ..base.untrusted import read_response
 
 if TYPE_CHECKING:
     import socket
+    import ssl
 
 MAX_HEADER_BYTES = 32 * 1024
 """Size limit of the status line and the headers. The time that http.client needs to parse them can be quadratic."""
-
-
-if TYPE_CHECKING:
-    import socket
-    import ssl
-
 MAX_BODY = 4096
 """Maximum bytes to read from a POST response. Callers need only its beginning."""
 MAX_FETCH_BYTES = 1024 * 1024
@@ -45,10 +40,26 @@ _EXPIRED = 10
 """OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED."""
 
 
+class Deadline:
+    """The time for a whole exchange, and for each of its steps, such as connecting or one read, in seconds."""
+
+    def __init__(self, seconds: float, step: float) -> None:
+        self.seconds, self.step, self.end = seconds, step, time.monotonic() + seconds
+
+    def get_timeout(self, attempts: int = 1) -> float:
+        """Return the timeout of the next step, which may need several attempts. Raises socket.timeout."""
+        import socket  # noqa: PLC0415
+
+        remaining = self.end - time.monotonic()
+        if remaining <= 0:
+            raise socket.timeout("timed out")
+        return min(self.step, remaining / attempts)
+
+
 class TimedSocket:
     """A socket for http.client whose calls all share one deadline. Set `in_body` after reading the headers."""
 
-    def __init__(self, sock: socket.socket, deadline: float) -> None:
+    def __init__(self, sock: socket.socket, deadline: Deadline) -> None:
         self._sock = sock
         self._deadline = deadline
         self._received = 0
@@ -75,7 +86,7 @@ class TimedSocket:
         """Do nothing. http.client closes the socket before reading the body; the caller closes it later."""
 
     def _set_timeout(self) -> None:
-        self._sock.settimeout(get_time_left(self._deadline))
+        self._sock.settimeout(self._deadline.get_timeout())
 
 
 class _Reader(io.RawIOBase):
@@ -90,31 +101,30 @@ class _Reader(io.RawIOBase):
         return self._timed.receive(buffer)
 
 
-def get_time_left(deadline: float) -> float:
-    """Return the seconds until a value of `time.monotonic`. Raises socket.timeout if no time is left."""
-    import socket  # noqa: PLC0415
-
-    remaining = deadline - time.monotonic()
-    if remaining <= 0:
-        raise socket.timeout("timed out")
-    return remaining
-
-
 class HttpError(CustodesError):
     """The server did not return a valid response.
 
     Attributes:
-        kind: dns, refused (no connection), timeout, tls, protocol (connection lost, or not HTTP), or ca (this host's
-            own CA bundle is unusable, so the state of the server is unknown).
+        kind: dns, refused (no connection), timeout, tls, protocol (connection lost, or not HTTP), ca (this host's
+            own CA bundle is unusable, so the state of the server is unknown), or request (it cannot be sent).
         certificate: whether the server's certificate is the cause.
         expired: whether the certificate has expired and is otherwise valid.
+        absent: whether the lookup of the name failed, or no address accepted the connection.
     """
 
-    def __init__(self, kind: str, message: str, *, certificate: bool = False, expired: bool = False) -> None:
+    def __init__(
+        self, kind: str, message: str, *, certificate: bool = False, expired: bool = False, absent: bool = False
+    ) -> None:
         super().__init__(message)
         self.kind = kind
         self.certificate = certificate
         self.expired = expired
+        self.absent = absent
+
+    @property
+    def reason(self) -> str:
+        """The text of the underlying error, without a period. Unlike the message, it may quote the server."""
+        return (str(self.__cause__ or "") or str(self)).rstrip(".")
 
 
 class Url(NamedTuple):
@@ -140,6 +150,11 @@ class Response(NamedTuple):
     status: int
     body: bytes = b""
     retry_after: Optional[float] = None
+    date: Optional[str] = None
+
+
+if TYPE_CHECKING:
+    _Sender = Callable[[TimedSocket, Url], Response]
 
 
 def parse_url(url: str, option_path: str) -> Url:
@@ -166,7 +181,7 @@ def get(url: str, ca_cert: Optional[str], timeout: float) -> Response:
         ca_cert: a PEM file; None uses the system's CA certificates.
         timeout: time limit for the whole exchange in seconds.
     """
-    return _exchange(url, _get_status, ca_cert, timeout, None)
+    return _send(url, _get_status, ca_cert, timeout, None)
 
 
 def post(
@@ -178,63 +193,68 @@ def post(
     proxy: Optional[str] = None,
 ) -> Response:
     """Send a POST request. See get(). `proxy` is the http:// URL of a CONNECT proxy, and requires an https URL."""
-    return _exchange(url, lambda sock, peer: _request(sock, peer, "POST", body, headers), ca_cert, timeout, proxy)
+    return _send(url, prepare("POST", body, headers, MAX_BODY), ca_cert, timeout, proxy)
 
 
 def fetch(url: str, ca_cert: Optional[str], timeout: float, proxy: Optional[str] = None) -> Response:
     """Send a GET request like get(), and read up to MAX_FETCH_BYTES bytes of the body. Raises HttpError."""
-    return _exchange(url, lambda sock, peer: _request(sock, peer, "GET", None, {}), ca_cert, timeout, proxy)
+    return _send(url, prepare("GET", None, {}, MAX_FETCH_BYTES), ca_cert, timeout, proxy)
 
 
 def peer_certificate(
     host: str, port: int, ca_cert: Optional[str], timeout: float, server_name: Optional[str] = None
 ) -> bytes:
     """Return the verified certificate of a server in DER format. Raises HttpError."""
-    peer, deadline = Url("https", host, port, ""), time.monotonic() + timeout
+    peer, deadline = Url("https", host, port, ""), Deadline(timeout, timeout)
     context = _create_tls_context(ca_cert)
     sock = _connect(peer, deadline)
-    with _guard(sock, peer, deadline, timeout):
+    with _guard(sock, peer, deadline):
         tls_sock = _start_tls(sock, context, peer, server_name or host, deadline)
         with closing(tls_sock):
             return tls_sock.getpeercert(binary_form=True) or b""
 
 
-def _exchange(
-    url: str,
-    send_request: Callable[[TimedSocket, Url], Response],
-    ca_cert: Optional[str],
-    timeout: float,
-    proxy: Optional[str],
-) -> Response:
-    deadline = time.monotonic() + timeout
-    peer = parse_url(url, "url")
+def _send(url: str, send_request: _Sender, ca_cert: Optional[str], timeout: float, proxy: Optional[str]) -> Response:
+    deadline, peer = Deadline(timeout, timeout), parse_url(url, "url")
     context = _create_tls_context(ca_cert) if peer.scheme == "https" else None
-    sock = _connect_via_proxy(proxy, peer, deadline) if proxy else _connect(peer, deadline)
-    with _guard(sock, peer, deadline, timeout):
+    return exchange(peer, send_request, context, deadline, (parse_url(proxy, "proxy"), "") if proxy else None)
+
+
+def exchange(
+    peer: Url,
+    send_request: _Sender,
+    context: Optional[ssl.SSLContext],
+    deadline: Deadline,
+    proxy: Optional[tuple[Url, str]],
+) -> Response:
+    """Connect and send one request. `proxy` is an address and its header line with credentials, if any."""
+    sock = _connect_via_proxy(*proxy, peer, deadline) if proxy else _connect(peer, deadline)
+    with _guard(sock, peer, deadline):
         stream = _start_tls(sock, context, peer, peer.host, deadline) if context else sock
         with closing(stream):
             return send_request(TimedSocket(stream, deadline), peer)
 
 
 @contextmanager
-def _guard(sock: socket.socket, peer: Url, deadline: float, timeout: float) -> Iterator[None]:
+def _guard(sock: socket.socket, peer: Url, deadline: Deadline) -> Iterator[None]:
     """Enforce the deadline of a TLS connection, convert every error to HttpError, and close the socket."""
     import socket  # noqa: PLC0415
 
     from .deadline import SlowResponseError, disconnect_after  # noqa: PLC0415 - it imports threading
 
     try:
-        with disconnect_after(sock, deadline) if peer.scheme == "https" else nullcontext():
+        with disconnect_after(sock, deadline.end) if peer.scheme == "https" else nullcontext():
             yield
     except HttpError:
         raise
     except (socket.timeout, SlowResponseError) as error:
-        raise HttpError("timeout", f"{peer.address} did not finish responding within {timeout:g} seconds.") from error
-    except Exception as error:  # noqa: BLE001 - a crafted header makes http.client raise unrelated types
+        seconds = deadline.step if time.monotonic() < deadline.end else deadline.seconds
+        raise HttpError("timeout", f"{peer.address} did not finish responding within {seconds:g} seconds.") from error
+    except Exception as error:
         # Omit the full text of the error, because it may contain data from the server.
         reason = error.strerror if isinstance(error, OSError) and error.strerror else type(error).__name__
         text = f"{peer.address} closed the connection or sent an invalid HTTP response ({reason})."
-        raise HttpError("protocol", text) from None
+        raise HttpError("protocol", text) from error
     finally:
         sock.close()
 
@@ -259,39 +279,38 @@ def _get_status(sock: TimedSocket, peer: Url) -> Response:
     return Response(int(status[1]))
 
 
-def _request(sock: TimedSocket, peer: Url, method: str, body: Optional[bytes], headers: Mapping[str, str]) -> Response:
+def prepare(
+    method: str, body: Optional[bytes], headers: Mapping[str, str], max_bytes: int, *, needs_body: bool = False
+) -> _Sender:
+    """Return a sender for exchange(). With `needs_body`, an incomplete body of a successful response is an error."""
     import http.client  # noqa: PLC0415
 
-    connection = http.client.HTTPConnection(peer.host, peer.port)
-    connection.sock = sock
-    try:
+    def send(sock: TimedSocket, peer: Url) -> Response:
+        connection = http.client.HTTPConnection(peer.host, peer.port)
+        connection.sock = sock
         # A server that refuses a request early may close the connection mid-request, but still send a response.
         with suppress(BrokenPipeError, ConnectionResetError):
             connection.request(method, peer.target, body, {**_build_headers(peer), **headers})
         response = connection.getresponse()
-    except http.client.HTTPException as error:
-        raise OSError(errno.EPROTO, type(error).__name__) from None
-    sock.in_body = True
-    try:
-        # The status is valid even if the body cannot be read.
-        content = read_response(response, MAX_BODY if method == "POST" else MAX_FETCH_BYTES)
-    except (OSError, http.client.HTTPException, ValueError):
-        content = b""
-    return Response(response.status, content, _parse_retry_after(response.getheader("Retry-After")))
+        sock.in_body = True
+        try:
+            content = read_response(response, max_bytes)
+        except (OSError, http.client.HTTPException, ValueError):
+            if needs_body and response.status < 300:
+                raise
+            # The status is valid even if the body cannot be read.
+            content = b""
+        retry_after = _parse_retry_after(response.getheader("Retry-After"))
+        return Response(response.status, content, retry_after, response.getheader("Date"))
+
+    return send
 
 
 def _parse_retry_after(value: Optional[str]) -> Optional[float]:
-    """Parse Retry-After, a number or a date (RFC 9110, 10.2.3)."""
-    from email.utils import parsedate_to_datetime  # noqa: PLC0415 - http.client has already imported it
+    from ..base.times import parse_retry_after  # noqa: PLC0415 - it imports email, as http.client does
 
-    if not value:
-        return None
-    if re.fullmatch("[0-9]{1,9}", value.strip()):
-        return float(value)
-    try:
-        return max(0.0, parsedate_to_datetime(value).timestamp() - time.time())
-    except (TypeError, ValueError, IndexError, OverflowError):
-        return None
+    seconds = parse_retry_after((value or "").strip())
+    return max(0.0, seconds) if seconds is not None and seconds < 1e9 else None
 
 
 def _to_ascii(name: str) -> bytes:
@@ -299,7 +318,7 @@ def _to_ascii(name: str) -> bytes:
     return name.encode("ascii" if name.isascii() else "idna")
 
 
-def _connect(peer: Url, deadline: float) -> socket.socket:
+def _connect(peer: Url, deadline: Deadline) -> socket.socket:
     import socket  # noqa: PLC0415
 
     addresses = _resolve(peer, deadline)
@@ -309,7 +328,7 @@ def _connect(peer: Url, deadline: float) -> socket.socket:
         try:
             sock = socket.socket(address[0], address[1], address[2])
             # If one address does not respond, there must be time left for the others.
-            sock.settimeout(get_time_left(deadline) / (len(addresses) - number))
+            sock.settimeout(deadline.get_timeout(len(addresses) - number))
             sock.connect(address[4])
             return sock
         except OSError as error:
@@ -317,11 +336,12 @@ def _connect(peer: Url, deadline: float) -> socket.socket:
             if sock is not None:
                 sock.close()
     if problem is None or isinstance(problem, socket.timeout):
-        raise HttpError("timeout", f"{peer.address} did not accept the connection in time.") from problem
-    raise HttpError("refused", f"Cannot connect to {peer.address}: {problem.strerror or problem}.") from problem
+        raise HttpError("timeout", f"{peer.address} did not accept the connection in time.", absent=True) from problem
+    text = f"Cannot connect to {peer.address}: {problem.strerror or problem}."
+    raise HttpError("refused", text, absent=True) from problem
 
 
-def _resolve(peer: Url, deadline: float) -> list[Any]:
+def _resolve(peer: Url, deadline: Deadline) -> list[Any]:
     """Return the addresses of a host. A lookup cannot be interrupted, so it runs in a separate thread."""
     import socket  # noqa: PLC0415
     import threading  # noqa: PLC0415
@@ -345,26 +365,25 @@ def _resolve(peer: Url, deadline: float) -> list[Any]:
         # An overloaded host may have no free thread. In that case, resolve the name without a time limit.
         look_up()
     else:
-        thread.join(max(0.0, deadline - time.monotonic()))
+        thread.join(max(0.0, deadline.end - time.monotonic()))
     if not result:
         raise HttpError("dns", f"Cannot resolve the name of {peer.address}: no name server answered in time.")
     if isinstance(result[0], Exception):
         reason = getattr(result[0], "strerror", None) or "it is not a valid host name"
-        raise HttpError("dns", f"Cannot resolve the name of {peer.address}: {reason}.") from result[0]
+        raise HttpError("dns", f"Cannot resolve the name of {peer.address}: {reason}.", absent=True) from result[0]
     addresses: list[Any] = result[0]
     return addresses
 
 
-def _connect_via_proxy(proxy: str, peer: Url, deadline: float) -> socket.socket:
+def _connect_via_proxy(proxy_url: Url, header: str, peer: Url, deadline: Deadline) -> socket.socket:
     """Connect to a host through a proxy (CONNECT, RFC 9110, 9.3.6)."""
     import http.client  # noqa: PLC0415
     import socket  # noqa: PLC0415
 
-    proxy_url = parse_url(proxy, "proxy")
     sock = _connect(proxy_url, deadline)
     try:
         timed_sock = TimedSocket(sock, deadline)
-        timed_sock.sendall(f"CONNECT {peer.address} HTTP/1.1\r\nHost: {peer.address}\r\n\r\n".encode())
+        timed_sock.sendall(f"CONNECT {peer.address} HTTP/1.1\r\nHost: {peer.address}\r\n{header}\r\n".encode())
         response = http.client.HTTPResponse(timed_sock, method="CONNECT")  # type: ignore[arg-type]
         response.begin()
     except Exception as error:  # noqa: BLE001 - a crafted header makes http.client raise unrelated types
@@ -402,7 +421,7 @@ def _create_tls_context(ca_cert: Optional[str]) -> ssl.SSLContext:
 
 
 def _start_tls(
-    sock: socket.socket, context: ssl.SSLContext, peer: Url, server_name: str, deadline: float
+    sock: socket.socket, context: ssl.SSLContext, peer: Url, server_name: str, deadline: Deadline
 ) -> ssl.SSLSocket:
     import socket  # noqa: PLC0415
     import ssl  # noqa: PLC0415
@@ -410,7 +429,7 @@ def _start_tls(
     tls_sock: Optional[ssl.SSLSocket] = None
     try:
         tls_sock = context.wrap_socket(sock, server_hostname=_to_ascii(server_name), do_handshake_on_connect=False)
-        tls_sock.settimeout(get_time_left(deadline))
+        tls_sock.settimeout(deadline.get_timeout())
         tls_sock.do_handshake()
         return tls_sock
     except (OSError, ValueError) as error:

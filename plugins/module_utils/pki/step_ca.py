@@ -12,29 +12,23 @@ Source of paths and fields: smallstep/certificates v0.30.2, ``api/api.go``, ``ap
 
 from __future__ import annotations
 
-import re
+import json
+import os
 import secrets
+import ssl
 import time
 from collections.abc import Callable, Mapping
-from functools import partial
+from functools import cached_property
 from typing import Any, Optional
 from urllib.parse import quote
 
 from ..base.errors import CaError
-from ..base.untrusted import DataError, estimate_memory, limit_response, load_json, restrict_session
+from ..base.untrusted import estimate_memory, load_json
+from ..net import http_api, transport
 from ..net.ca_file import find_system_trust_store
-from ..net.deadline import finish_in_time
 from ..net.tls_errors import explain_certificate_error
 from .certificates import describe_issuer
 from .jose import decrypt_key, sign_jwt
-
-try:
-    import requests
-    from urllib3.exceptions import LocationValueError
-except ImportError as error:
-    REQUESTS_IMPORT_ERROR: Optional[ImportError] = error
-else:
-    REQUESTS_IMPORT_ERROR = None
 
 MAX_RESPONSE_BYTES = 16 * 1024 * 1024
 MAX_LISTING_MIB = 64
@@ -52,7 +46,7 @@ class StepCa:
         url: URL with scheme, host and port.
         ca_cert: PEM file of the root that verifies step-ca's certificate. If None, the system trust store is used.
         timeout: request timeout in seconds.
-        session: `requests` session.
+        send: replacement for http_api.request in tests.
         clock: function that returns the current Unix time.
     """
 
@@ -61,22 +55,15 @@ class StepCa:
         url: str,
         ca_cert: Optional[str] = None,
         timeout: float = 10.0,
-        session: Any = None,
+        send: Callable[..., transport.Response] = http_api.request,
         clock: Callable[[], float] = time.time,
     ) -> None:
         self.url = url.rstrip("/")
         if not self.url.startswith("https://"):
             raise CaError(f"'{url}' is not a valid step-ca URL. Set the url option to https://HOST:PORT.")
-        if session is None and REQUESTS_IMPORT_ERROR is not None:
-            raise CaError(
-                f"Cannot import the Python library requests, which step-ca needs: {REQUESTS_IMPORT_ERROR}. Install it."
-            )
-        self._verify = ca_cert or find_system_trust_store()
+        self._ca_cert = ca_cert
         self._timeout = timeout
-        self._session = session or requests.Session()
-        # Ignore the environment, because a CA bundle or proxy there would override the operator's settings.
-        self._session.trust_env = False
-        restrict_session(self._session)
+        self._send = send
         self._clock = clock
 
     def check_health(self) -> None:
@@ -197,39 +184,43 @@ class StepCa:
             )
         return pems
 
+    @cached_property
+    def _context(self) -> ssl.SSLContext:
+        # Ignore the environment, because a CA bundle there would override the operator's settings.
+        context, path = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), self._ca_cert or find_system_trust_store()
+        try:
+            if isinstance(path, str):
+                context.load_verify_locations(**{"capath" if os.path.isdir(path) else "cafile": path})
+            else:
+                context.load_default_certs()
+        except OSError as error:
+            raise CaError(f"Cannot use the CA certificates {path}: {error.strerror}. Check ca_cert.") from error
+        return context
+
     def _call(self, method: str, path: str, body: Any = None) -> Mapping[str, Any]:
-        request_url = f"{self.url}/{path}"
+        request_url, limit = f"{self.url}/{path}", MAX_RESPONSE_BYTES
+        content = () if body is None else (json.dumps(body).encode(), {"Content-Type": "application/json"})
         try:
-            send = partial(
-                self._session.request,
-                method,
-                request_url,
-                json=body,
-                timeout=self._timeout,
-                verify=self._verify,
-                allow_redirects=False,
-                hooks=limit_response(MAX_RESPONSE_BYTES),
-            )
-            response = finish_in_time(send, self._timeout)
-        except DataError as error:
+            response = self._send(method, request_url, self._timeout, limit + 1, *content, context=self._context)
+        except transport.HttpError as error:
+            raise CaError(f"{method} {request_url} failed ({str(error).rstrip('.')}). {_explain(error)}") from error
+        if len(response.body) > limit:
             raise CaError(
-                f"{method} {request_url} returned an invalid response: {error}. "
+                f"{method} {request_url} returned an invalid response: it is larger than {limit} bytes. "
                 "Check that the url option is the address of step-ca."
-            ) from error
-        except (requests.RequestException, OSError, ValueError) as error:
-            raise CaError(f"{method} {request_url} failed ({type(error).__name__}). {_explain(error)}") from error
+            )
         try:
-            data = load_json(response.content)
+            data = load_json(response.body)
         except ValueError:
             data = None
-        if response.status_code == 404:
+        if response.status == 404:
             raise CaNotFoundError(
                 f"{method} {request_url} returned HTTP 404. Check that the url option is the address of step-ca."
             )
-        if not 200 <= response.status_code < 300:
+        if not 200 <= response.status < 300:
             reason = data.get("message") if isinstance(data, dict) else None
             raise CaError(
-                f"{method} {request_url} returned HTTP {response.status_code}: {reason or 'no reason given'}. "
+                f"{method} {request_url} returned HTTP {response.status}: {reason or 'no reason given'}. "
                 "See the step-ca log."
             )
         if not isinstance(data, dict):
@@ -240,19 +231,12 @@ class StepCa:
         return data
 
 
-def _explain(error: Exception) -> str:
+def _explain(error: transport.HttpError) -> str:
     """Return advice for a recognized error. For other TLS errors, return the reason that OpenSSL reports."""
-    # The complete text is not shown, because it may contain parts of the request.
-    text = str(error)
-    if isinstance(error, requests.exceptions.SSLError):
-        reason = text.rpartition("(Caused by ")[2]
-        match = re.search(r"\[(?:SSL|X509)\b[^\]]{0,200}\][^()]*", reason)
-        explanation = explain_certificate_error(reason) if "CERTIFICATE_VERIFY_FAILED" in reason else None
-        return f"Cause: {explanation or (match[0] if match else reason).strip()[:300]}"
-    if isinstance(error, LocationValueError):
+    if error.kind == "tls":
+        return f"Cause: {explain_certificate_error(error.reason) or error.reason}"
+    if error.kind == "request":
         return "Correct the host name in the url option."
-    if "TLS CA certificate bundle" in text:
-        return "The file in the ca_cert option does not exist on this host."
     return "Check that step-ca is running."
 
 

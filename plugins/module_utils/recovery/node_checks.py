@@ -10,24 +10,22 @@ these paths or send data to these addresses.
 from __future__ import annotations
 
 import hashlib
-import http.client
 import os
 import re
 import socket
 import ssl
 import stat
 from collections.abc import Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
-from urllib.parse import urlsplit
 
 from ..base.directories import open_directory
 from ..base.errors import FileError, RecoveryError
 from ..base.files import explain
 from ..base.times import seconds_until
 from ..base.untrusted import DataError, check_types
-from ..net.deadline import finish_in_time
+from ..net import http_api, transport
 from .server_config import ServerConfig, read_config
 from .server_process import ServerProcess, run_as_server
 
@@ -156,22 +154,16 @@ def check_plugin(plugin: Mapping[str, str], config: ServerConfig) -> str | None:
 
 def _check_kms(url: str) -> dict[str, Any]:
     """Return whether the KMS responds, and its clock offset. The request has no credentials."""
-
-    def read_date() -> str | None:
-        parts = urlsplit(url if "://" in url else f"https://{url}")
-        connection_type = http.client.HTTPConnection if parts.scheme == "http" else http.client.HTTPSConnection
-        with closing(connection_type(parts.hostname or "", parts.port, timeout=CONNECT_TIMEOUT)) as connection:
-            connection.request("HEAD", "/")
-            return connection.getresponse().getheader("Date")
-
+    scheme, _separator, rest = url.partition("://") if "://" in url else ("https", "", url)
+    root = f"{'http' if scheme.lower() == 'http' else 'https'}://{re.split('[/?#]', rest)[0]}/"
     try:
-        return {"clock_offset": seconds_until(finish_in_time(read_date, CONNECT_TIMEOUT))}
-    except ssl.SSLError as error:
+        return {"clock_offset": seconds_until(http_api.request("HEAD", root, CONNECT_TIMEOUT, 0).date)}
+    except transport.HttpError as error:
         # Report only OpenSSL's codes 9 ("not yet valid") and 10 ("expired"). Other TLS errors may not affect the
         # server, which may have its own CA or client certificate.
-        return {"problem": str(error)} if getattr(error, "verify_code", 0) in (9, 10) else {}
-    except (OSError, ValueError, http.client.HTTPException) as error:
-        return {"problem": getattr(error, "strerror", None) or type(error).__name__}
+        if isinstance(error.__cause__, ssl.SSLError) and getattr(error.__cause__, "verify_code", 0) not in (9, 10):
+            return {}
+        return {"problem": error.reason}
 
 
 def creatable_directories(devices: Sequence[Mapping[str, str]], prefixes: Sequence[str]) -> list[str]:

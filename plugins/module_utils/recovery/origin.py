@@ -8,15 +8,14 @@ Uses only the standard library, because fresh nodes have no hvac.
 
 from __future__ import annotations
 
-import http.client
 import ssl
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
-from urllib.parse import SplitResult, urlsplit
+from urllib.parse import urlsplit
 
-from ..base.untrusted import load_json, read_response
-from ..net.deadline import SlowResponseError, convert_parser_errors, finish_in_time
+from ..base.untrusted import load_json
+from ..net import http_api, transport
 
 MAX_RESPONSE_BYTES = 64 * 1024
 """Maximum number of bytes to read from a sys/health response."""
@@ -44,64 +43,36 @@ def query_node(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
     result: dict[str, Any] = {"url": url, **_UNKNOWN}
     try:
         parts = urlsplit(url)
-        if parts.scheme not in ("http", "https") or not parts.hostname:
-            return {**result, "problem": "the address is not a valid URL"}
         # Python rejects text that is not ASCII, but the comments of a CA bundle may contain such text.
         ca_text = ca_pem and ca_pem.encode("ascii", "replace").decode()
         context = ssl.create_default_context(cadata=ca_text) if parts.scheme == "https" else None
-        try:
-            return {**result, **_query_health(parts, context, timeout)}
-        except ssl.SSLCertVerificationError as error:
-            # An unverified server may lie. That is safe here, because the request contains no secret, and a false
-            # response can only stop a recovery.
-            unverified = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-            unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
-            health = _query_health(parts, unverified, timeout)
-            return {**result, **health, "problem": f"its certificate does not verify: {error.verify_message}"}
     except ssl.SSLError as error:
         return {**result, "reachable": True, "problem": f"TLS failed: {error.reason or error}"}
-    except (OSError, http.client.HTTPException, ValueError) as error:
-        return {**result, "problem": str(error) or type(error).__name__}
+    except ValueError as error:
+        return {**result, "problem": str(error)}
+    return {**result, **_query_health(f"{parts.scheme}://{parts.netloc}/v1/sys/health", context, timeout)}
 
 
 def query_nodes(urls: Sequence[str], ca_pem: str | None, timeout: float) -> list[dict[str, Any]]:
-    """Query all nodes simultaneously with `query_node`. Give up on a node after five times `timeout`.
-
-    Without this deadline, a server that sends one byte at a time could keep the request open for hours.
-    """
-
-    def query(url: str) -> dict[str, Any]:
-        try:
-            return finish_in_time(lambda: query_node(url, ca_pem, timeout), timeout)
-        except SlowResponseError:
-            return {"url": url, **_UNKNOWN, "reachable": True, "problem": "did not finish its response in time"}
-
+    """Query all nodes simultaneously with `query_node`."""
     with ThreadPoolExecutor(len(urls) or 1) as pool:
-        return list(pool.map(query, urls))
+        return list(pool.map(lambda url: query_node(url, ca_pem, timeout), urls))
 
 
-def _query_health(parts: SplitResult, context: ssl.SSLContext | None, timeout: float) -> dict[str, Any]:
-    connection: http.client.HTTPConnection
-    if context is None:
-        connection = http.client.HTTPConnection(str(parts.hostname), parts.port or 80, timeout=timeout)
-    else:
-        connection = http.client.HTTPSConnection(
-            str(parts.hostname), parts.port or 443, timeout=timeout, context=context
-        )
+def _query_health(url: str, context: ssl.SSLContext | None, timeout: float) -> dict[str, Any]:
     try:
-        try:
-            connection.connect()
-        except OSError as error:
-            if connection.sock is None or isinstance(error, ssl.SSLError):
-                raise
-            return {"reachable": True, "problem": "did not complete the TLS handshake"}
-        try:
-            connection.request("GET", "/v1/sys/health")
-            body = load_json(read_response(convert_parser_errors(connection.getresponse), MAX_RESPONSE_BYTES))
-        except (OSError, http.client.HTTPException, ValueError) as error:
-            return {"reachable": True, "problem": str(error) or type(error).__name__}
-    finally:
-        connection.close()
+        body = load_json(http_api.request("GET", url, timeout, MAX_RESPONSE_BYTES, context=context).body)
+    except transport.HttpError as error:
+        if not isinstance(error.__cause__, ssl.SSLCertVerificationError) or not (context and context.check_hostname):
+            return {"reachable": not error.absent and error.kind != "request", "problem": error.reason}
+        # An unverified server may lie. That is safe here, because the request contains no secret, and a false
+        # response can only stop a recovery.
+        unverified = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
+        problem = f"its certificate does not verify: {error.__cause__.verify_message}"
+        return {**_query_health(url, unverified, timeout), "problem": problem}
+    except ValueError as error:
+        return {"reachable": True, "problem": str(error)}
     if not isinstance(body, dict):
         return {"reachable": True, "problem": "its response is not from a Vault server"}
     identity = {name: str(body.get(name) or "") or None for name in ("cluster_id", "cluster_name")}

@@ -5,12 +5,9 @@
 
 from __future__ import annotations
 
-import http.client
 import os
 import stat
 import time
-import urllib.error
-import urllib.request
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -19,6 +16,7 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import install, pipeline
+from unit.notify.webserver import serving
 
 SECRET = "s3cret-of-the-test"
 UNIT = "[Service]\nExecStart=/bin/fluent-bit\n"
@@ -360,17 +358,11 @@ def test_invalid_options_change_nothing(host: Host, changed: dict[str, Any], mes
 
 
 @pytest.mark.parametrize(
-    "error",
-    [http.client.BadStatusLine("SSH-2.0-OpenSSH_9.2"), http.client.IncompleteRead(b"x"), urllib.error.URLError("no")],
+    "response", [b"SSH-2.0-OpenSSH_9.2\r\n", b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nx", b""]
 )
-def test_another_service_on_the_metrics_port_does_not_count_as_ready(
-    monkeypatch: pytest.MonkeyPatch, error: Exception
-) -> None:
-    def fail(_opener: object, _url: str, timeout: float) -> None:
-        raise error
-
-    monkeypatch.setattr(urllib.request.OpenerDirector, "open", fail)
-    assert not install.metrics_ready("http://127.0.0.1:2020/api/v2/metrics/prometheus")
+def test_another_service_on_the_metrics_port_does_not_count_as_ready(response: bytes) -> None:
+    with serving(response) as server:
+        assert not install.metrics_ready(f"http://127.0.0.1:{server.port}/api/v2/metrics/prometheus")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")

@@ -5,15 +5,14 @@
 
 from __future__ import annotations
 
-import io
 import json
-import urllib.request
 from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
+from unit.test_hostile_responses import answer
 from unit.test_secrets_stay_hidden import run
 
 
@@ -37,13 +36,8 @@ def test_start_time_cannot_fill_a_drill_record() -> None:
 
 
 @pytest.mark.slow
-def test_huge_response_does_not_hide_the_alerts_of_another_instance(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    class Response(io.BytesIO):
-        status, length = 200, None
-
+def test_huge_response_does_not_hide_the_alerts_of_another_instance(capsys: pytest.CaptureFixture[str]) -> None:
     bodies = [b'[{"labels":{"alertname":"Huge"}}' + b" " * 2**24 + b"]", b'[{"labels":{"alertname":"Real"}}]']
-    monkeypatch.setattr(urllib.request.OpenerDirector, "open", Mock(side_effect=map(Response, bodies)))
-    result = run("alertmanager_alert_info", capsys, urls=["http://127.0.0.1:1", "http://127.0.0.1:2"])
+    with answer(200, bodies[0]) as huge, answer(200, bodies[1]) as real:
+        result = run("alertmanager_alert_info", capsys, urls=[huge, real])
     assert [alert["labels"]["alertname"] for alert in result["alerts"]] == ["Real"]

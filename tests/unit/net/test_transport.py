@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
+from ansible_collections.custodes.security_dr.plugins.module_utils.net import http_api, transport
 from hypothesis import given
 from hypothesis import strategies as st
 from lab.pki import Authority
@@ -348,6 +348,37 @@ def test_proxy_gets_connect_and_sees_nothing_of_the_request(authority: Authority
         assert post_via_proxy(server, authority, f"http://127.0.0.1:{proxy_server.port}").status == 200
     assert proxy_requests[0].startswith(f"CONNECT 127.0.0.1:{server.port} HTTP/1.1\r\n".encode())
     assert b"secret" not in proxy_requests[0]
+
+
+def test_api_request_uses_the_proxy_of_the_environment_on_demand(
+    authority: Authority, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    heads = []
+
+    def refuse(sock: socket.socket) -> None:
+        heads.append(read_request(sock))
+        sock.sendall(b"HTTP/1.1 403 No\r\n\r\n")
+
+    context = transport._create_tls_context(str(authority.ca_file))
+    with serving(OK, authority.issue("good")) as server, serving(refuse) as proxy:
+        url = make_url(server, "https")
+        monkeypatch.setenv("https_proxy", f"http://bob:a%40b@127.0.0.1:{proxy.port}/")
+        monkeypatch.setenv("no_proxy", "")
+        assert http_api.request("GET", url, 5, 9, context=context).body == b"ready"
+        with pytest.raises(transport.HttpError, match="403"):
+            http_api.request("GET", url, 5, 9, context=context, use_proxy=True)
+        monkeypatch.setenv("no_proxy", "127.0.0.1")
+        assert http_api.request("GET", url, 5, 9, context=context, use_proxy=True).body == b"ready"
+    (head,) = heads
+    assert b"\r\nProxy-Authorization: Basic Ym9iOmFAYg==\r\n" in head
+
+
+@pytest.mark.parametrize(("path", "token"), [("/secret x", "a"), ("/", "secret\n")])
+def test_invalid_api_request_is_refused_without_its_secret(path: str, token: str) -> None:
+    with serving(OK) as server, pytest.raises(transport.HttpError) as caught:
+        http_api.request("GET", f"http://127.0.0.1:{server.port}{path}", 5, 9, headers={"Authorization": token})
+    assert caught.value.kind == "request"
+    assert "secret" not in caught.value.reason
 
 
 def copy(source: socket.socket, sink: socket.socket) -> None:

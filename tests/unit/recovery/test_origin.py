@@ -16,7 +16,6 @@ from typing import Any
 
 import certifi
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.deadline import SlowResponseError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import (
     check_origin,
     query_node,
@@ -86,18 +85,6 @@ def test_reports_a_response_that_is_not_http() -> None:
         response = query_node(f"http://127.0.0.1:{port}", None, 10)
     assert response["reachable"] is True
     assert response["problem"]
-
-
-def test_slow_node_does_not_hide_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
-    def finish(request: Any, _timeout: float) -> Any:
-        if (result := request())["url"] == "slow":
-            raise SlowResponseError
-        return result
-
-    monkeypatch.setattr(f"{query_nodes.__module__}.finish_in_time", finish)
-    problems = [response["problem"] for response in query_nodes(["slow", "other"], None, 10)]
-    assert problems == ["did not finish its response in time", "the address is not a valid URL"]
-    assert query_nodes([], None, 10) == []
 
 
 def test_ca_bundle_may_have_comments_that_are_not_ascii() -> None:
