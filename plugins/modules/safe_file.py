@@ -89,11 +89,9 @@ from typing import Any, Optional
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Content
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import discard_tree
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.install import build_diff, validation_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Content, put
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import shorten_output
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.validation import make_validation_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 _MAX_BYTES = 16 * 1024 * 1024
@@ -130,7 +128,7 @@ def _ensure_file(module: SecurityDrModule) -> dict[str, Any]:
     # The diff omits the content of a removed file, because another author may have written that file.
     if after and module._diff:  # noqa: SLF001 - AnsibleModule has no public attribute for diff mode
         old, new = (content.data.decode(errors="replace") if content else "" for content in (before, after))
-        result["diff"] = {"before_header": path, "after_header": path, "before": old, "after": new}
+        result["diff"] = build_diff(path, old, new)
     return result
 
 
@@ -155,14 +153,10 @@ def _build_content(options: dict[str, Any], before: Optional[Content]) -> Conten
 
 def _validate(module: SecurityDrModule, data: bytes) -> None:
     path, command = module.params["path"], module.params["validate"]
-    directory = make_validation_directory("custodes-", FileError, f"{path} was not changed")
-    copy = str(Path(directory, Path(path).name))
-    try:
-        with new_file(copy, sync=False) as file:
-            file.write(data)
+    with validation_directory("custodes-", FileError, f"{path} was not changed") as directory:
+        copy = str(Path(directory, Path(path).name))
+        put(copy, Content(data, 0o600))
         code, output = module.run_program([*command, copy])
-    finally:
-        discard_tree(directory)
     if code != 0:
         details = shorten_output(output.replace(copy, path), 2000)
         raise FileError(

@@ -13,9 +13,11 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
+from ..base.directories import RefusedPathError
 from ..base.errors import FileError, ServiceError
-from ..base.files import explain, is_refusal, new_file, read_own_json
-from ..base.paths import is_masked, open_for_reading
+from ..base.files import read_own_json
+from ..base.install import is_pending, read_masked_as_empty
+from ..base.owned_files import Change, Content, put
 from ..base.redaction import find_inline_secrets
 from . import zipapp
 from .config import CREDENTIAL_SUFFIX, SECRET_OPTIONS
@@ -105,16 +107,16 @@ class Host:
 
     def read(self, path: str) -> bytes:
         """Return the content of a file, empty if it does not exist. Raises ServiceError."""
+        content = self._read_content(path)
+        return content.data if content else b""
+
+    def _read_content(self, path: str) -> Optional[Content]:
         try:
-            if is_masked(self.path(path)):
-                return b""
-            with open_for_reading(self.path(path)) as file:
-                return file.read()
-        except FileNotFoundError:
-            return b""
-        except OSError as error:
-            advice = "Find out who created this path." if is_refusal(error) else "This task needs root (become)."
-            raise ServiceError(f"Cannot read {path}: {explain(error)}. {advice}") from error
+            return read_masked_as_empty(str(self.path(path)))
+        except FileError as error:
+            is_planted = isinstance(error.__cause__, RefusedPathError)
+            advice = "Find out who created this path." if is_planted else "This task needs root (become)."
+            raise ServiceError(f"{error} {advice}") from error
 
     def read_config(self, path: str) -> dict[str, Any]:
         """Return a parsed configuration. A missing or invalid file is treated as empty because it will be replaced."""
@@ -124,21 +126,12 @@ class Host:
 
     def is_up_to_date(self, file: File) -> bool:
         """Return whether a file has the expected content, owner and mode."""
-        if self.read(file.path) != file.content:
-            return False
-        with suppress(FileNotFoundError):
-            status = self.path(file.path).lstat()
-            return status.st_mode == 0o100000 | file.mode and status.st_uid == os.geteuid()
-        return False
+        change = Change(file.path, self._read_content(file.path), Content(file.content, file.mode, os.geteuid()))
+        return not is_pending(change) and not self.path(file.path).is_symlink()
 
     def write(self, file: File) -> None:
         """Write the file atomically. Raises FileError."""
-        if file.mode == zipapp.MODE:
-            zipapp.write(self.path(file.path), file.content)
-            return
-        with new_file(self.path(file.path)) as stream:
-            stream.write(file.content)
-            os.fchmod(stream.fileno(), file.mode)
+        put(str(self.path(file.path)), Content(file.content, file.mode))
 
     def list_other_configs(self, command: str) -> list[str]:
         """Return the configurations of the agent's other commands."""

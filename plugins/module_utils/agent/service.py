@@ -19,7 +19,9 @@ from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import ServiceError
-from ..base.files import explain, new_file
+from ..base.files import explain
+from ..base.install import build_diff
+from ..base.owned_files import Content, put
 from ..base.paths import (
     discard_tree,
     make_directory,
@@ -127,7 +129,8 @@ class Service:
         units = self._activate_timer(changed_files)
         self._remove_earlier_units(move_overrides=True)
         report, ran = self._verify_service(units, all_files, changed=bool(self._changes)) if verify else (None, False)
-        return Outcome(list(dict.fromkeys(self._changes)), _build_diffs(changed_files), report, ran, self._warnings)
+        diffs = [build_diff(file.path, file.before, file.after) for file in changed_files]
+        return Outcome(list(dict.fromkeys(self._changes)), diffs, report, ran, self._warnings)
 
     def uninstall(self, *, purge: bool = False) -> Outcome:
         """Stop and remove the service. Keep its data unless `purge` is set. Raises ServiceError and FileError."""
@@ -167,10 +170,7 @@ class Service:
             # A directory that contains other files is still in use. rmdir() then fails, and the directory is kept.
             with suppress(OSError):
                 remove_empty_directory(self.host.path(directory))
-        diffs = [
-            {"before_header": path, "after_header": path, "before": before.get(path) or f"{path}\n", "after": ""}
-            for path in removed
-        ]
+        diffs = [build_diff(path, before.get(path) or f"{path}\n", "") for path in removed]
         return Outcome(self._changes, diffs, None, False, [])
 
     def _remove_earlier_units(self, *, move_overrides: bool) -> None:
@@ -283,8 +283,7 @@ class Service:
                     self.desired.config_file: config,
                     **{credential_path(name): credentials / name for name in self.desired.credentials},
                 }.get(file.path, directory / "units" / os.path.basename(file.path))
-                with new_file(target, sync=False) as stream:
-                    stream.write(self._get_staged_content(file, interpreter))
+                put(str(target), Content(self._get_staged_content(file, interpreter), 0o600))
             if any(file.description == "agent" for file in changed_files):
                 self._check_python(interpreter)
             if any(not file.description.startswith("unit ") for file in changed_files):
@@ -297,8 +296,7 @@ class Service:
         for name in credential_names(self.desired.config) - set(self.desired.credentials):
             content = self.host.read(credential_path(name))
             if content:
-                with new_file(directory / name, sync=False) as stream:
-                    stream.write(content)
+                put(str(directory / name), Content(content, 0o600))
 
     def _get_staged_content(self, file: File, interpreter: str) -> bytes:
         """Return the content to validate. Units run Python if the agent is missing, or systemd would reject them."""
@@ -423,10 +421,3 @@ class Service:
             f"Everything is installed, but the first run failed: {output}\nEnd of the journal:\n{journal[-3000:]}\n"
             f"Fix the cause, then run this again. To test on the host: systemctl start {service}"
         )
-
-
-def _build_diffs(changed_files: Sequence[File]) -> list[dict[str, str]]:
-    return [
-        {"before_header": file.path, "after_header": file.path, "before": file.before, "after": file.after}
-        for file in changed_files
-    ]

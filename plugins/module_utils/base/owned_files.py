@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import stat
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NamedTuple, Optional
 
@@ -15,13 +16,10 @@ from .errors import FileError
 from .files import explain, new_file, read_at_most
 from .paths import open_for_reading, remove_file
 
-NOT_OURS = "(not written by this module, and not shown: it may hold secrets)\n"
-"""The text that a diff shows instead of content from another author."""
-
 
 @dataclass(frozen=True)
 class Content:
-    """The data, permissions and owner of a file.
+    """The data, permissions and owner of a file. A `uid` or `gid` of -1 leaves that ID to the system.
 
     A file that keeps its mode must also keep its ACL. Otherwise, its group would get the access of the ACL's users.
     Comparisons ignore the ACL, because a new file can inherit one from its directory.
@@ -29,8 +27,8 @@ class Content:
 
     data: bytes
     mode: int
-    uid: int
-    gid: int
+    uid: int = -1
+    gid: int = -1
     acl: bytes = field(default=b"", compare=False)
 
 
@@ -42,7 +40,7 @@ class Change(NamedTuple):
     after: Optional[Content]
 
 
-def read(path: str, max_bytes: int) -> Optional[Content]:
+def read(path: str, max_bytes: Optional[int] = None) -> Optional[Content]:
     """Return the file's content, or None if it does not exist.
 
     Raises FileError if the file is unreadable, exceeds `max_bytes` bytes, or is reached through a symbolic or hard link
@@ -50,7 +48,8 @@ def read(path: str, max_bytes: int) -> Optional[Content]:
     """
     try:
         with open_for_reading(path) as file:
-            status, data, acl = os.fstat(file.fileno()), read_at_most(file, max_bytes), read_acl(file.fileno())
+            status, acl = os.fstat(file.fileno()), read_acl(file.fileno())
+            data = file.read() if max_bytes is None else read_at_most(file, max_bytes)
     except FileNotFoundError:
         return None
     except OSError as error:
@@ -58,8 +57,12 @@ def read(path: str, max_bytes: int) -> Optional[Content]:
     return Content(data, stat.S_IMODE(status.st_mode), status.st_uid, status.st_gid, acl)
 
 
-def put(path: str, content: Optional[Content]) -> None:
-    """Replace the file, or delete it if the content is None. Raises FileError."""
+def put(path: str, content: Optional[Content], *, require_owner: bool = True) -> None:
+    """Replace the file, or delete it if the content is None. Raises FileError.
+
+    Only root can give a file to another user. Without `require_owner`, the file may belong to this user instead,
+    and therefore gets no setuid or setgid bit.
+    """
     try:
         if content is None:
             remove_file(path)
@@ -67,8 +70,9 @@ def put(path: str, content: Optional[Content]) -> None:
         with new_file(path) as file:
             file.write(content.data)
             file.flush()
-            os.fchown(file.fileno(), content.uid, content.gid)
+            with suppress(*(() if require_owner else (PermissionError,))):
+                os.fchown(file.fileno(), content.uid, content.gid)
             write_acl(file.fileno(), content.acl)
-            os.fchmod(file.fileno(), content.mode)
+            os.fchmod(file.fileno(), content.mode if require_owner else content.mode & 0o777)
     except OSError as error:
         raise FileError(f"Cannot write {path}: {explain(error)}.") from error

@@ -12,17 +12,24 @@ from __future__ import annotations
 import os
 import re
 import time
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from typing import NamedTuple, Optional
 
-from ..base.acl import read_acl, write_acl
 from ..base.errors import FileError, LogsError
-from ..base.files import explain, new_file
-from ..base.owned_files import NOT_OURS
-from ..base.paths import discard_tree, is_masked, make_directory, open_for_reading, remove_file
+from ..base.files import explain
+from ..base.install import (
+    NOT_OURS,
+    apply_changes,
+    build_diff,
+    is_pending,
+    read_masked_as_empty,
+    roll_back,
+    validation_directory,
+)
+from ..base.owned_files import Change, Content, put
+from ..base.paths import make_directory
 from ..base.untrusted import MAX_BYTES
-from ..base.validation import make_validation_directory
 from ..net import http_api, transport
 from .outputs import PRIMARY, SECONDARY
 
@@ -47,35 +54,6 @@ class File(NamedTuple):
     content: Optional[str]
     mode: int = 0o644
     secret: bool = False
-
-
-class Change(NamedTuple):
-    """A file to change. `before` is its current content, or None if it does not exist.
-
-    `is_foreign` is true if the current file belongs to another user. The diff then omits the current content.
-    `status` and `acl` have the owner and permissions of the current file, for the rollback.
-    """
-
-    desired: File
-    before: Optional[str]
-    is_foreign: bool = False
-    status: Optional[os.stat_result] = None
-    acl: bytes = b""
-
-    @property
-    def diff(self) -> dict[str, str]:
-        before, after = self.before or "", self.desired.content or ""
-        if self.desired.secret:
-            before, after = (mask_values(text) for text in (before, after))
-            # Show that a value has changed without showing the value.
-            after += "# A value has changed.\n" if before == after else ""
-        header = {"before_header": self.desired.path, "after_header": self.desired.path}
-        # A unit that the operator wrote has another header, and may have secrets in any form.
-        is_other_unit = self.desired.path.endswith(".service") and before.split("\n")[0] not in (
-            "",
-            after.split("\n")[0],
-        )
-        return {**header, "before": NOT_OURS if self.is_foreign or is_other_unit else before, "after": after}
 
 
 def mask_values(environment: str) -> str:
@@ -128,19 +106,36 @@ class Installation:
         sleep: Callable[[float], None] = time.sleep,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._files, self._files_to_validate = files, files_to_validate
+        self._files = {os.path.join(root, file.path.lstrip("/")): file for file in files}
+        self._files_to_validate = files_to_validate
         self._binary, self._secrets, self._service = binary, secrets, service
-        self._run, self._ready, self._root = run, ready, root
+        self._run, self._ready = run, ready
         self._sleep, self._monotonic = sleep, monotonic
 
     def plan_changes(self) -> list[Change]:
         """Return the files whose content or mode differs. Raises LogsError."""
-        candidates = [self._read(file) for file in self._files]
-        return [
-            change
-            for change in candidates
-            if change.before != change.desired.content or not self._has_desired_mode(change)
-        ]
+        changes = []
+        for path, file in self._files.items():
+            with _as_logs_error():
+                before = read_masked_as_empty(path)
+            after = None if file.content is None else Content(file.content.encode(), file.mode)
+            changes.append(Change(path, before, after))
+            if before and before.data.decode(errors="ignore").encode() != before.data:
+                raise LogsError(f"Cannot read {file.path}: it is not text.")
+        return list(filter(is_pending, changes))
+
+    def describe(self, change: Change) -> dict[str, str]:
+        """Return the diff of a change, without secrets and without the content of another author."""
+        file = self._files[change.path]
+        before, after = change.before.data.decode() if change.before else "", file.content or ""
+        if file.secret:
+            before, after = mask_values(before), mask_values(after)
+            # Show that a value has changed without showing the value.
+            after += "# A value has changed.\n" if before == after else ""
+        # A unit that the operator wrote has another header, and may have secrets in any form.
+        is_other_unit = file.path.endswith(".service") and before.split("\n")[0] not in ("", after.split("\n")[0])
+        is_foreign = change.before and change.before.uid not in (-1, os.geteuid())
+        return build_diff(file.path, NOT_OURS if is_foreign or is_other_unit else before, after)
 
     def validate(self, check_mode: bool = False) -> bool:
         """Validate configuration and unit in a temporary directory; return False if Fluent Bit is not installed.
@@ -162,18 +157,12 @@ class Installation:
                     "Nothing was changed."
                 )
             return False
-        directory = make_validation_directory("custodes-fluent-bit-", LogsError)
-        try:
-            temp_paths = {
-                file.path: os.path.join(directory, os.path.basename(file.path)) for file in self._files_to_validate
-            }
-            for file in self._files_to_validate:
-                with new_file(temp_paths[file.path], sync=False) as stream:
-                    stream.write((file.content or "").encode())
-            self._validate_units(temp_paths)
-            return self._dry_run(temp_paths[self._files_to_validate[0].path], directory)
-        finally:
-            discard_tree(directory)
+        with validation_directory("custodes-fluent-bit-", LogsError) as directory:
+            copies = {f"{directory}/{os.path.basename(file.path)}": file.content for file in self._files_to_validate}
+            for path, content in copies.items():
+                put(path, Content((content or "").encode(), 0o600))
+            self._validate_units([path for path, content in copies.items() if path.endswith(".service") and content])
+            return self._dry_run(next(iter(copies)), directory)
 
     def _dry_run(self, config: str, directory: str) -> bool:
         code, output = self._run([self._binary, "--dry-run", "-c", config], self._secrets)
@@ -187,10 +176,7 @@ class Installation:
             f"{self._binary} --dry-run rejects {self._files_to_validate[0].path}: {reason} Nothing was changed."
         )
 
-    def _validate_units(self, temp_paths: Mapping[str, str]) -> None:
-        units = [
-            temp_paths[file.path] for file in self._files_to_validate if file.path.endswith(".service") and file.content
-        ]
+    def _validate_units(self, units: Sequence[str]) -> None:
         if not units:
             return
         code, output = self._run(["systemd-analyze", "verify", "--man=no", *units], {"SYSTEMD_LOG_COLOR": "0"})
@@ -210,8 +196,10 @@ class Installation:
         """
         before = self._read_unit_properties("ActiveState", "UnitFileState")
         try:
-            for change in changes:
-                self._write_or_remove(change.desired, change.desired.content)
+            with _as_logs_error():
+                for path in (change.path for change in changes if change.after):
+                    _make_parent(path)
+                apply_changes(changes)
             self._restart(changes)
         except LogsError as error:
             error.args = (f"{error} The previous files were restored, and {self._roll_back(changes, before)}.",)
@@ -226,8 +214,8 @@ class Installation:
         if self._service and not enabled:
             # Disable the service before the files are restored, because systemctl disable needs the unit file.
             self._try_systemctl("disable")
-        for change in changes:
-            self._write_or_remove(change.desired, change.before, change.status, change.acl)
+        with _as_logs_error():
+            roll_back(changes, require_owner=False)
         if not self._service:
             return "nothing was restarted"
         # Without a daemon-reload, systemd keeps using the removed unit, even if a package's unit has the same name.
@@ -258,7 +246,7 @@ class Installation:
         if state.get("ActiveState") != "active" or state.get("UnitFileState") != "enabled":
             return True
         age = time.clock_gettime(time.CLOCK_MONOTONIC) - int(state.get("ActiveEnterTimestampMonotonic") or 0) / 1e6
-        last_modified = max(os.stat(self._path(file)).st_mtime for file in self._files if file.content is not None)
+        last_modified = max(os.stat(path).st_mtime for path, file in self._files.items() if file.content is not None)
         return last_modified > time.time() - age
 
     def uninstall(self, changes: Sequence[Change]) -> None:
@@ -266,8 +254,8 @@ class Installation:
         if self._service:
             with suppress(LogsError):
                 self._systemctl("disable", "--now", self._service)
-        for change in changes:
-            self._write_or_remove(change.desired, None)
+        with _as_logs_error():
+            apply_changes(changes)
         if self._service:
             self._reload(changes)
 
@@ -294,7 +282,7 @@ class Installation:
 
     @staticmethod
     def _has_unit_change(changes: Sequence[Change]) -> bool:
-        return any(change.desired.path.endswith(".service") for change in changes)
+        return any(change.path.endswith(".service") for change in changes)
 
     def _read_unit_properties(self, *properties: str) -> dict[str, str]:
         """Return the service's systemd properties by name, or {} if no service is managed."""
@@ -309,45 +297,17 @@ class Installation:
             raise LogsError(f"systemctl {' '.join(arguments)} failed: {output.strip()[-1000:]}")
         return output.strip()
 
-    def _path(self, file: File) -> str:
-        return os.path.join(self._root, file.path.lstrip("/"))
 
-    def _has_desired_mode(self, change: Change) -> bool:
-        if change.desired.content is None:
-            return True
-        return os.stat(self._path(change.desired)).st_mode & 0o7777 == change.desired.mode
+def _make_parent(path: str) -> None:
+    try:
+        make_directory(os.path.dirname(path), 0o755)
+    except OSError as error:
+        raise LogsError(f"Cannot write {path}: {explain(error)}.") from error
 
-    def _read(self, file: File) -> Change:
-        try:
-            if is_masked(self._path(file)):
-                return Change(file, "")
-            with open_for_reading(self._path(file)) as stream:
-                status, acl = os.fstat(stream.fileno()), read_acl(stream.fileno())
-                return Change(file, stream.read().decode(), status.st_uid != os.geteuid(), status, acl)
-        except FileNotFoundError:
-            return Change(file, None)
-        except (OSError, UnicodeDecodeError) as error:
-            reason = explain(error) if isinstance(error, OSError) else "it is not text"
-            raise LogsError(f"Cannot read {file.path}: {reason}.") from error
 
-    def _write_or_remove(
-        self, file: File, content: Optional[str], previous: Optional[os.stat_result] = None, acl: bytes = b""
-    ) -> None:
-        path = self._path(file)
-        try:
-            if content is None:
-                remove_file(path)
-                return
-            make_directory(os.path.dirname(path), 0o755)
-            with new_file(path) as stream:
-                stream.write(content.encode())
-                if previous:
-                    # Only root can give a file to another user.
-                    with suppress(PermissionError):
-                        os.fchown(stream.fileno(), previous.st_uid, previous.st_gid)
-                write_acl(stream.fileno(), acl)
-                os.fchmod(stream.fileno(), previous.st_mode & 0o777 if previous else file.mode)
-        except FileError as error:
-            raise LogsError(str(error)) from error
-        except OSError as error:
-            raise LogsError(f"Cannot write {file.path}: {explain(error)}.") from error
+@contextmanager
+def _as_logs_error() -> Iterator[None]:
+    try:
+        yield
+    except FileError as error:
+        raise LogsError(str(error)) from error

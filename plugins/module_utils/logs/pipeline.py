@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from ..base.errors import LogsError
@@ -15,7 +15,7 @@ from ..base.redaction import find_inline_secrets, looks_like_token
 from . import defaults, fluent_bit, kubernetes, listeners, preflight, rotation, s3, snippet
 from .formats import PARSERS_FILE
 from .inputs import UNIT
-from .install import UNITS_DIRECTORY, Change, CommandRunner, File, Installation, environment_file, metrics_ready
+from .install import UNITS_DIRECTORY, CommandRunner, File, Installation, environment_file, metrics_ready
 from .outputs import PRIMARY, SECONDARY
 
 _OPTIONS = {
@@ -81,11 +81,8 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
     warnings += s3.warnings(options.get("s3") or {})
     result: dict[str, Any] = {"changed": bool(changes) or restart, "validated": validated, "restarted": restart}
     result.update({"config_map": files[0].content} if manifest and not absent else {})
-    return {**_describe_changes(changes), **result, "warnings": warnings}
-
-
-def _describe_changes(changes: Iterable[Change]) -> dict[str, Any]:
-    return {"changed_files": [change.desired.path for change in changes], "diff": [change.diff for change in changes]}
+    diff = [installation.describe(change) for change in changes]
+    return {"changed_files": [entry["after_header"] for entry in diff], "diff": diff, **result, "warnings": warnings}
 
 
 def _fill_in(params: Mapping[str, Any], default: defaults.Defaults) -> dict[str, Any]:

@@ -24,12 +24,12 @@ from urllib.parse import urlsplit
 from ..base.directories import Directory, open_directory
 from ..base.errors import AlertingError, FileError
 from ..base.files import explain
+from ..base.install import NOT_OURS, apply_changes, is_pending, roll_back, validation_directory
 from ..base.owned_files import Change, Content, put, read
-from ..base.paths import discard_tree, remove_empty_directory, set_up_directory
+from ..base.paths import remove_empty_directory, set_up_directory
 from ..base.redaction import hide_url
 from ..base.service_paths import is_exposed
 from ..base.untrusted import load_json
-from ..base.validation import make_validation_directory
 from .prometheus import Http
 
 SIGNATURE = b"# Written by custodes.security_dr.alertmanager_config,"
@@ -120,7 +120,7 @@ def format_for_diff(content: Optional[Content]) -> str:
     if content is None:
         return ""
     if not content.data.startswith(SIGNATURE):
-        return "(not written by this module, and not shown: it may hold secrets)\n"
+        return NOT_OURS
     try:
         config = load_json(content.data.partition(b"\n")[2])
         config = {key: value if key in PUBLIC_SECTIONS else _hide(value, key) for key, value in config.items()}
@@ -193,7 +193,7 @@ class ConfigFiles:
                 candidates.append(Change(backup, None, current))
         candidates.append(self._plan_write(self.dest, config))
         candidates += self._plan_secret_removal(secrets)
-        return [change for change in candidates if change.before != change.after]
+        return list(filter(is_pending, candidates))
 
     def find_backup_path(self, data: bytes) -> str:
         """Return the first of .orig, .orig.1, .orig.2 and so on that is free or already has this content."""
@@ -276,14 +276,11 @@ class ConfigFiles:
             return None
         if Change(self._original, after, None) in changes:
             return self._check_original(after)
-        directory = make_validation_directory("custodes-", AlertingError)
-        temp_path = os.path.join(directory, os.path.basename(self.dest))
-        try:
+        with validation_directory("custodes-", AlertingError) as directory:
+            temp_path = os.path.join(directory, os.path.basename(self.dest))
             put(temp_path, replace(after, data=self._stage_templates(after.data, changes, directory), mode=0o600))
             templates = [item.after.data for item in changes if item.after and item.path.endswith(".tmpl")]
             self._run_amtool(temp_path, self.dest, format_for_diff(after) + b"".join(templates).decode())
-        finally:
-            discard_tree(directory)
         return None
 
     def _stage_templates(self, data: bytes, changes: Sequence[Change], directory: str) -> bytes:
@@ -331,16 +328,13 @@ class ConfigFiles:
     def apply(self, changes: Sequence[Change]) -> None:
         """Write the files, reload Alertmanager and verify that it uses them. On failure, restore all files."""
         existed = os.path.isdir(self.secrets_directory)
+        writes = [change for change in changes if change.after]
         try:
-            self._make_directory(changes)
-            for change in changes:
-                if change.after is not None:
-                    put(change.path, change.after)
+            self._make_directory(writes)
+            apply_changes(writes)
             self._reload()
         except (AlertingError, FileError) as error:
-            for change in changes:
-                if change.after is not None:
-                    put(change.path, change.before)
+            roll_back(writes)
             if not existed:
                 self._remove_directory()
             with suppress(AlertingError, FileError):
@@ -367,7 +361,7 @@ class ConfigFiles:
             )
 
     def _make_directory(self, changes: Sequence[Change]) -> None:
-        if not any(change.after and os.path.dirname(change.path) == self.secrets_directory for change in changes):
+        if not any(os.path.dirname(change.path) == self.secrets_directory for change in changes):
             return
         try:
             set_up_directory(self.secrets_directory, DIRECTORY_MODE, gid=self._gid)

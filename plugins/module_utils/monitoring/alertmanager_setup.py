@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import AlertingError
+from ..base.install import build_diff
 from ..base.owned_files import Change
 from .alertmanager import Secrets, build_alertmanager_config, describe_exposed_urls, read_minor_version
 from .alertmanager_files import AlertmanagerServer, ConfigFiles, format_for_diff, serialize_config
@@ -87,9 +88,6 @@ def _is_packaged(path: str, data: bytes, run: Run) -> bool:
 
 
 def _diff(change: Change, config: bool) -> dict[str, str]:
-    before, after = (
-        (format_for_diff(change.before), format_for_diff(change.after))
-        if config
-        else tuple("" if content is None else "(not shown)\n" for content in (change.before, change.after))
-    )
-    return {"before_header": change.path, "after_header": change.path, "before": before, "after": after}
+    if config:
+        return build_diff(change.path, format_for_diff(change.before), format_for_diff(change.after))
+    return build_diff(change.path, "(not shown)\n" if change.before else "", "(not shown)\n" if change.after else "")

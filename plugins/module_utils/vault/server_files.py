@@ -21,10 +21,10 @@ from typing import NamedTuple, Optional
 
 from ..base.errors import VaultConfigError
 from ..base.files import explain
-from ..base.owned_files import NOT_OURS, Content, put, read
-from ..base.paths import discard_tree, set_up_directory
+from ..base.install import NOT_OURS, apply_changes, build_diff, validation_directory
+from ..base.owned_files import Change, Content, put, read
+from ..base.paths import set_up_directory
 from ..base.redaction import find_inline_secrets, hide_in_file
-from ..base.validation import make_validation_directory
 from .config_changes import find_harmful_changes, hide_secrets
 
 STAGE = "@STAGE@"
@@ -114,12 +114,6 @@ class Outcome(NamedTuple):
     diff: list[dict[str, str]]
 
 
-class _File(NamedTuple):
-    path: str
-    content: Content
-    secret: bool
-
-
 class ServerFiles:
     """The Vault server files on this host.
 
@@ -150,32 +144,27 @@ class ServerFiles:
                     f"Cannot write {certificate.path}: the content includes a private key, and every user can read "
                     "the file. Nothing was changed. Provide only the certificates."
                 )
-        files = list(self._files())
+        files = self._files()
         for directory in self._desired.directories:
-            self._check_exposure(directory, {file.path for file in files})
-        before = {file.path: read(file.path, MAX_FILE_BYTES) for file in files}
+            self._check_exposure(directory, set(files))
+        changes = [Change(path, read(path, MAX_FILE_BYTES), content) for path, content in files.items()]
         if protect_data:
-            self._check_changes(before)
-        pending_files = [file for file in files if before[file.path] != file.content]
+            self._check_changes(changes)
+        # The group of a user that check mode has not created is -1, which must count as a difference here.
+        pending = [change for change in changes if change.before != change.after]
         if self._desired.user.uid >= 0 and os.path.exists(self._desired.program):
             with self._stage() as stage:
                 self._check_config(stage)
-                if any(file.path == self._desired.unit.path for file in pending_files):
+                if any(change.path == self._desired.unit.path for change in pending):
                     self._check_unit(stage)
         changed = [directory.path for directory in self._desired.directories if self._differs(directory)]
         if not self._check:
             for directory in self._desired.directories:
                 self._create_directory(directory)
             # Until now, the previous owner of a directory could replace a file that was up to date.
-            pending_files = [
-                file for file in files if file in pending_files or read(file.path, MAX_FILE_BYTES) != file.content
-            ]
-            for file in pending_files:
-                put(file.path, file.content)
-        return Outcome(
-            changed + [file.path for file in pending_files],
-            [_build_diff(file, before[file.path]) for file in pending_files],
-        )
+            pending = [one for one in changes if one in pending or read(one.path, MAX_FILE_BYTES) != one.after]
+            apply_changes(pending)
+        return Outcome(changed + [change.path for change in pending], [self._diff(change) for change in pending])
 
     def newer_than(self, started_file: str) -> bool:
         """Return whether the program, or a file that it reads only at startup, is newer than `started_file`.
@@ -188,15 +177,24 @@ class ServerFiles:
         started = _lstat(started_file)
         return changed > (started.st_mtime if started and started.st_uid == self._root[0] else 0.0)
 
-    def _files(self) -> Iterator[_File]:
+    def _files(self) -> dict[str, Content]:
         desired, (uid, gid) = self._desired, self._root
-        for certificate in desired.certificates:
-            yield _File(
-                certificate.path, Content(certificate.content.encode(), certificate.mode, uid, desired.user.gid), True
-            )
-        yield _File(desired.environment.path, Content(desired.environment.content.encode(), 0o600, uid, gid), True)
-        yield _File(desired.config.path, Content(desired.config.content.encode(), 0o640, uid, desired.user.gid), False)
-        yield _File(desired.unit.path, Content(desired.unit.content.encode(), 0o644, uid, gid), False)
+        vault_gid = desired.user.gid
+        return {
+            **{one.path: Content(one.content.encode(), one.mode, uid, vault_gid) for one in desired.certificates},
+            desired.environment.path: Content(desired.environment.content.encode(), 0o600, uid, gid),
+            desired.config.path: Content(desired.config.content.encode(), 0o640, uid, vault_gid),
+            desired.unit.path: Content(desired.unit.content.encode(), 0o644, uid, gid),
+        }
+
+    def _diff(self, change: Change) -> dict[str, str]:
+        path, old, new = change
+        if new is None or path not in (self._desired.config.path, self._desired.unit.path):
+            return build_diff(path, HIDDEN if old else "", f"{HIDDEN}new\n")
+        # Hide a file that this collection did not write, because it may have secrets that `hide_secrets` does not know.
+        if old and (old.uid != new.uid or (_MARKER in new.data and _MARKER not in old.data)):
+            return build_diff(path, NOT_OURS, hide_secrets(_decode(new)))
+        return build_diff(path, hide_secrets(_decode(old)), hide_secrets(_decode(new)))
 
     def _check_exposure(self, directory: Directory, managed: set[str]) -> None:
         """Raise VaultConfigError if opening a private directory would let every user read its other files."""
@@ -234,8 +232,7 @@ class ServerFiles:
     def _stage(self) -> Iterator[str]:
         """Create the temporary directory for the validation. Root can write to it; Vault's user can only read it."""
         desired, user = self._desired, self._desired.user
-        stage = make_validation_directory("vault-check-", VaultConfigError)
-        try:
+        with validation_directory("vault-check-", VaultConfigError) as stage:
             set_up_directory(stage, 0o750, self._root[0], user.gid)
             set_up_directory(f"{stage}/data", 0o700, user.uid, user.gid)
             texts = {certificate.name: (certificate.content, user.gid, 0o640) for certificate in desired.certificates}
@@ -244,12 +241,10 @@ class ServerFiles:
             for name, (text, gid, mode) in texts.items():
                 put(f"{stage}/{name}", Content(text.encode(), mode, self._root[0], gid))
             yield stage
-        finally:
-            discard_tree(stage)
 
-    def _check_changes(self, before: dict[str, Optional[Content]]) -> None:
+    def _check_changes(self, files: Sequence[Change]) -> None:
         config, environment = self._desired.config, self._desired.environment
-        old = {path: content.data.decode(errors="replace") if content else "" for path, content in before.items()}
+        old = {file.path: _decode(file.before) for file in files}
         changes = find_harmful_changes(old[config.path], old[environment.path], config.content, environment.content)
         if problems := " ".join(changes):
             raise VaultConfigError(
@@ -332,17 +327,5 @@ def _lstat(path: str) -> Optional[os.stat_result]:
         raise VaultConfigError(f"Cannot read {path}: {explain(error)}. Run the task as root (become).") from error
 
 
-def _build_diff(file: _File, before: Optional[Content]) -> dict[str, str]:
-    def render(content: Optional[Content]) -> str:
-        if content is None:
-            return ""
-        if file.secret:
-            return HIDDEN
-        # Hide a file that this collection did not write, because it may have secrets that `hide_secrets` does not know.
-        lost_marker = _MARKER in file.content.data and _MARKER not in content.data
-        if content.uid != file.content.uid or lost_marker:
-            return NOT_OURS
-        return hide_secrets(content.data.decode(errors="replace"))
-
-    after = f"{HIDDEN}new\n" if file.secret else render(file.content)
-    return {"before_header": file.path, "after_header": file.path, "before": render(before), "after": after}
+def _decode(content: Optional[Content]) -> str:
+    return content.data.decode(errors="replace") if content else ""

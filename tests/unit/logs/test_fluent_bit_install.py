@@ -14,7 +14,8 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import install as base_install
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import install, pipeline
 from unit.notify.webserver import serving
 
@@ -239,14 +240,14 @@ def test_a_service_that_does_not_start_after_the_rollback_is_reported(host: Host
 def test_the_rollback_restarts_nothing_if_there_is_no_unit(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     host.configure(unit=None)
     before = host.files()
-    put = install.Installation._write_or_remove
+    put = base_install.put
 
-    def fail_once(installation: install.Installation, file: install.File, content: Any, *previous: Any) -> None:
-        if file.path.endswith(".yaml") and "2021" in content:
-            raise LogsError("Cannot write the file.")
-        put(installation, file, content, *previous)
+    def fail_once(path: str, content: Any, **options: Any) -> None:
+        if path.endswith(".yaml") and b"2021" in content.data:
+            raise FileError("Cannot write the file.")
+        put(path, content, **options)
 
-    monkeypatch.setattr(install.Installation, "_write_or_remove", fail_once)
+    monkeypatch.setattr(base_install, "put", fail_once)
     with pytest.raises(LogsError, match="files were restored, and nothing was restarted"):
         host.configure(unit=None, metrics_port=2021)
     assert host.files() == before
