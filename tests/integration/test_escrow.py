@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_node import EphemeralNode
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_migration import EscrowNode
 from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab
@@ -137,7 +137,7 @@ def test_a_host_that_reaches_a_database_is_refused(lab: Lab, options: dict[str, 
 
 @pytest.mark.both_products
 def test_another_user_cannot_connect_to_the_ephemeral_node(tmp_path: Path) -> None:
-    with EphemeralNode(tmp_path / "node", str(vault_binary()), {}, 60) as node:
+    with EscrowNode(tmp_path / "node", str(vault_binary()), {}, 60) as node:
         node.start({})
         with pytest.raises(requests.ConnectionError):
             requests.get(f"{node.address}/v1/sys/init", verify=str(node.directory / "ca.pem"), timeout=30)

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.exc
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import describe_exposed_urls
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_node import EphemeralNode
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_migration import EscrowNode
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import describe_proxy
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import hide_in_server_error
@@ -166,7 +166,7 @@ def test_key_in_place_of_its_path_is_not_repeated() -> None:
 
 
 def test_log_of_an_ephemeral_node_has_no_password(tmp_path: Path) -> None:
-    node = EphemeralNode(tmp_path, "vault", {}, 1)
+    node = EscrowNode(tmp_path, "vault", {}, 1)
     node._log.write_text("[ERROR] cannot connect: vault:Sesame@tcp(db:3306)/")
     assert "Sesame" not in node.log_tail()
 

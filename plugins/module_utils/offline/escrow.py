@@ -28,8 +28,8 @@ from ..stores.base import Store
 from ..vault.config_changes import read_stanzas
 from ..vault.products import OPENBAO
 from . import escrow_isolation
-from .escrow_migration import Seal, Steps, migrate, verify_escrow
-from .escrow_node import EphemeralNode, temporary_directory
+from .escrow_migration import EscrowNode, Seal, Steps, migrate, verify_escrow
+from .workspace import temporary_directory
 
 CHUNK = 1024 * 1024
 """Size of the chunks that are written to the store, in bytes."""
@@ -66,9 +66,9 @@ class Request:
     sha256: Optional[str] = None
     warn: Callable[[str], None] = lambda _message: None
 
-    def create_node(self, directory: Path, environ: Mapping[str, str]) -> EphemeralNode:
+    def create_node(self, directory: Path, environ: Mapping[str, str]) -> EscrowNode:
         """Return an ephemeral node that is not started yet."""
-        return EphemeralNode(directory, self.binary, environ, self.timeout, extra_config=self.extra_config)
+        return EscrowNode(directory, self.binary, environ, self.timeout, extra_config=self.extra_config)
 
 
 def kms_node_environment(environ: Mapping[str, str]) -> dict[str, str]:

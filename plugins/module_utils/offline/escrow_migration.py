@@ -9,29 +9,128 @@ to a Shamir seal. The recovery keys then become the unseal keys (Vault's documen
 
 from __future__ import annotations
 
+import ctypes
+import os
+import signal
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
+from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any
+from typing import Any, Optional
 
 from ..backup.download import take_snapshot
-from ..base.errors import EscrowError
+from ..base.errors import CustodesError, EscrowError, VaultError, VaultUnreachableError
+from ..base.files import explain, new_file
+from ..base.paths import discard_tree, make_directory
 from ..recovery.restore import restore
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest
 from ..vault import operator
 from ..vault.client import VaultClient
+from ..vault.connection import Connection
 from ..vault.generate_root import generate_root
+from ..vault.health import NodeHealth, read_health
 from ..vault.products import seal_type
 from ..vault.secrets import check_secret
-from .escrow_node import EphemeralNode
+from ..vault.server_log import find_cause, hide_in_server_error
+from .certificate import LOOPBACK, loopback_certificate
+from .node import EphemeralNode
 
 TOKEN_TTL = "1h"  # noqa: S105
 """Lifetime of the token that takes the snapshot. The snapshot inevitably contains this token."""
 
+_PR_SET_PDEATHSIG = 1
+"""From linux/prctl.h: send this process a signal when its parent thread ends."""
+
 Seal = Mapping[str, Mapping[str, Any]]
+
+
+class EscrowNode(EphemeralNode):
+    """A node in the network of the host, where it reaches the KMS. Mutual TLS keeps other local users out.
+
+    Args:
+        directory: New directory for the files of this node. The constructor creates it.
+        binary: Path or name of the vault binary.
+        environ: Complete environment of the Vault process.
+        timeout: Maximum time to wait for the node to reach a state, in seconds.
+        extra_config: HCL for a second configuration file.
+    """
+
+    _transient = VaultUnreachableError
+
+    def __init__(
+        self, directory: Path, binary: str, environ: Mapping[str, str], timeout: float, extra_config: str = ""
+    ) -> None:
+        super().__init__(directory, timeout)
+        self._binary, self._environ, self._extra_config = binary, {**environ, "HOME": str(directory)}, extra_config
+        self.address = f"https://{LOOPBACK}:{self._port}"
+        make_directory(directory / "data")
+        certificate, key = loopback_certificate(datetime.now(timezone.utc))
+        self._certificate, self._key = self._write("ca.pem", certificate), self._write("key.pem", key)
+
+    def __enter__(self) -> EscrowNode:
+        return self
+
+    def __exit__(self, _kind: object, error: Optional[BaseException], _trace: object) -> None:
+        self.kill()
+        # The log is deleted with the node, so add the cause from the log to the error message.
+        if isinstance(error, (EscrowError, VaultError)) and (found := find_cause(self._read_log()))["cause"]:
+            error.args = (f"{error} {found['cause']} Log of the ephemeral node on this host: '{found['line']}'.",)
+        discard_tree(self.directory)
+
+    def client(self, token: Optional[str] = None) -> VaultClient:
+        """Return a client for this node."""
+        # Proxies set in the environment must not be used for loopback.
+        pair = (self._certificate, self._key)
+        return VaultClient(Connection(self.address, self._certificate, client_cert=pair, proxies={}, retries=0), token)
+
+    def start(self, seal: Seal) -> None:
+        """Start Vault with this seal stanza (none if empty) and wait for its API. Raise EscrowError if it fails."""
+        listener = {
+            "tls_cert_file": self._certificate,
+            "tls_key_file": self._key,
+            # Otherwise, any local user could initialize the node, and use its root token to write our files.
+            "tls_require_and_verify_client_cert": True,
+            "tls_client_ca_file": self._certificate,
+        }
+        config = self._build_config("escrow", str(self.directory / "data"), listener, seal)
+        command = [self._binary, "server", "-config", self._write("vault.json", config)]
+        if self._extra_config:
+            command += ["-config", self._write("extra.hcl", self._extra_config.encode())]
+        parent = os.getpid()
+
+        def die_with_parent() -> None:
+            ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, int(signal.SIGKILL))
+            if os.getppid() != parent:
+                os._exit(1)
+
+        try:
+            self._launch(command, env=self._environ, cwd=self.directory, preexec_fn=die_with_parent)
+        except OSError as error:
+            raise EscrowError(
+                f"Cannot run {self._binary}: {explain(error)}. Install Vault on this host, or set vault_binary to "
+                "the path of the binary (playbook variable vault_escrow_binary)."
+            ) from error
+        self._wait("respond", lambda: self._read_health().reachable)
+
+    def log_tail(self) -> str:
+        """Return the last warnings and errors of Vault's log, without recognized secrets."""
+        lines = self._read_log().splitlines()
+        problems = [line for line in lines if "[ERROR]" in line or "[WARN]" in line or line.lower().startswith("error")]
+        return " / ".join(map(hide_in_server_error, (problems or lines)[-4:])) or "(nothing)"
+
+    def _read_health(self) -> NodeHealth:
+        return read_health(self.client())
+
+    def _error(self, problem: str) -> CustodesError:
+        return EscrowError(f"The ephemeral Vault node {problem}. Its log ends with: {self.log_tail()}")
+
+    def _write(self, name: str, content: bytes) -> str:
+        with new_file(self.directory / name, sync=False) as file:
+            file.write(content)
+        return str(self.directory / name)
 
 
 @dataclass
@@ -54,7 +153,7 @@ class Steps:
 
 
 def migrate(
-    node: EphemeralNode,
+    node: EscrowNode,
     seal: Seal,
     source: Path,
     shares: Sequence[str],
@@ -112,7 +211,7 @@ def _create_short_lived_token(root: VaultClient) -> str:
 
 
 def verify_escrow(
-    node: EphemeralNode, snapshot: Path, shares: Sequence[str], canaries: Sequence[str], timeout: float, steps: Steps
+    node: EscrowNode, snapshot: Path, shares: Sequence[str], canaries: Sequence[str], timeout: float, steps: Steps
 ) -> list[dict[str, Any]]:
     """Restore the escrow snapshot on a node without a seal stanza, unseal the node, and read the canaries.
 
@@ -151,7 +250,7 @@ def verify_escrow(
     return [{name: asdict(result)[name] for name in ("path", "readable", "fields")} for result in results]
 
 
-def _unseal(node: EphemeralNode, shares: Sequence[str], migrate_seal: bool) -> None:
+def _unseal(node: EscrowNode, shares: Sequence[str], migrate_seal: bool) -> None:
     status = operator.unseal(node.client(), shares, migrate=migrate_seal)
     if status.get("sealed") and status.get("progress"):
         raise EscrowError(

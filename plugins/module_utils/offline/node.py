@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""An ephemeral node: restore a snapshot on an isolated server, unseal it, hand out a client, and destroy it all.
+"""An ephemeral node. Restore a snapshot on an isolated one, unseal it, hand out a client, and destroy it all.
 
 Like its origin, a restored copy revokes expired leases and writes to its audit devices. Vault has no option to turn
 that off, so the copy runs in a sandbox that lets it reach only its KMS.
@@ -13,6 +13,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import time
@@ -20,11 +21,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any, NamedTuple, Union
+from typing import Any, NamedTuple, Optional, Union
 
 from ..backup.download import SNAPSHOT_API
 from ..backup.fetch import FetchResult, fetch
 from ..base.errors import ContentError, CustodesError, RestoredNodeError, VaultAuthError, VaultError
+from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import known_dependencies, known_product
@@ -35,7 +37,7 @@ from ..vault.client import VaultClient
 from ..vault.config_changes import read_stanzas
 from ..vault.connection import Connection
 from ..vault.generate_root import generate_root
-from ..vault.health import read_health
+from ..vault.health import NodeHealth, read_health
 from ..vault.products import OPENBAO
 from ..vault.server_log import hide_in_server_error
 from .node_options import SEAL_TYPES, NodeOptions
@@ -46,9 +48,10 @@ CLIENT_ADDRESS = "192.0.2.1"
 """The address from which the node sees all requests. No real client has it (RFC 5737), so a login that is bound to
 this address works on a restored node, but not on the origin."""
 CANDIDATES = 3
+STOP_GRACE_SECONDS = 30.0
+"""Seconds to wait for Vault to stop after SIGTERM."""
 
 _INHERITED = ("AWS_", "AZURE_", "GOOGLE_", "VAULT_LICENSE", "VAULT_TRANSIT_SEAL_", "SSL_CERT_")
-_LOG_BYTES = 2**20
 _DAMAGED_TABLE = (
     r"\[ERROR\] core: .*failed to (?:read|load|decompress).{0,40}(?:mount|auth|audit) table.*decryption failed"
 )
@@ -61,6 +64,103 @@ class Restored(NamedTuple):
     client: VaultClient
     snapshot: FetchResult
     seconds: dict[str, float]
+
+
+class EphemeralNode:
+    """The process of a single Vault node on 127.0.0.1. A subclass decides how clients reach it, and words its errors.
+
+    Args:
+        directory: existing directory for the log.
+        timeout: maximum time to wait for the node to reach a state, in seconds.
+        create_socket: returns a socket in the node's network.
+    """
+
+    _transient: type[VaultError] = VaultError
+    """The errors after which `wait` tries again."""
+    _log_bytes = -1
+    """Maximum number of bytes to read from the log, or -1 for all."""
+
+    def __init__(
+        self, directory: Path, timeout: float, create_socket: Callable[[], socket.socket] = socket.socket
+    ) -> None:
+        self.directory, self.timeout, self._log = directory, timeout, directory / "server.log"
+        self._process: Optional[subprocess.Popen[bytes]] = None
+        with create_socket() as api, create_socket() as cluster:
+            for probe in (api, cluster):
+                probe.bind(("127.0.0.1", 0))
+            self._port, self._cluster_port = api.getsockname()[1], cluster.getsockname()[1]
+
+    def wait_active(self) -> None:
+        """Wait until the node is active."""
+        self._wait("become active", lambda: self._read_health().http_status == 200)
+
+    def stop(self) -> None:
+        """Stop Vault and wait until the process has ended."""
+        if self._process is not None:
+            self._process.terminate()
+            with suppress(subprocess.TimeoutExpired):
+                self._process.wait(STOP_GRACE_SECONDS)
+            self.kill()
+
+    def kill(self) -> None:
+        """Send SIGKILL to Vault and its child processes."""
+        if self._process is not None and self._process.poll() is None:
+            with suppress(ProcessLookupError):
+                os.killpg(self._process.pid, signal.SIGKILL)
+            self._process.wait()
+
+    def _read_health(self) -> NodeHealth:
+        raise NotImplementedError
+
+    def _error(self, problem: str) -> CustodesError:
+        """Return the error for a problem such as "exited"."""
+        raise NotImplementedError
+
+    def _is_hopeless(self) -> bool:
+        return False
+
+    def _build_config(self, node_id: str, data: str, listener: Mapping[str, Any], seal: Mapping[str, Any]) -> bytes:
+        """Return the configuration. `data` is the Raft directory, and `seal` is empty for a Shamir seal."""
+        address, cluster_address = f"127.0.0.1:{self._port}", f"127.0.0.1:{self._cluster_port}"
+        tcp = {"address": address, "cluster_address": cluster_address, **listener}
+        config = {
+            "api_addr": f"{'http' if listener.get('tls_disable') else 'https'}://{address}",
+            "cluster_addr": f"https://{cluster_address}",
+            "disable_mlock": True,
+            # To generate a root token from key shares, Vault 2 needs this option, and OpenBao 2.5.3 needs the listener
+            # option below. Other versions only log that the options are unknown.
+            "enable_unauthenticated_access": ["generate-root"],
+            "listener": {"tcp": {**tcp, "disable_unauthed_generate_root_endpoints": False}},
+            "storage": {"raft": {"path": data, "node_id": node_id, "performance_multiplier": "1"}},
+            **({"seal": dict(seal)} if seal else {}),
+        }
+        return json.dumps(config).encode()
+
+    def _launch(self, command: Sequence[str], **options: Any) -> None:
+        """Start the server with these options of Popen. Raises OSError."""
+        with os.fdopen(open_file(self._log, os.O_WRONLY | os.O_APPEND | os.O_CREAT), "ab") as log:
+            # pylint: disable-next=ansible-bad-function
+            self._process = subprocess.Popen(
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, **options
+            )
+
+    def _wait(self, action: str, condition: Callable[[], bool]) -> None:
+        deadline = time.monotonic() + self.timeout
+        while self._process is not None and self._process.poll() is None:
+            with suppress(self._transient):
+                if condition():
+                    return
+            if self._is_hopeless():
+                raise self._error(f"cannot {action}")
+            if time.monotonic() > deadline:
+                raise self._error(f"did not {action} within {self.timeout:g} s")
+            time.sleep(0.1)
+        raise self._error("exited")
+
+    def _read_log(self) -> str:
+        with suppress(FileNotFoundError), open_for_reading(self._log, own=True) as file:
+            return file.read(self._log_bytes).decode(errors="replace")
+        return ""
 
 
 def download(stores: Sequence[Store], name: str, directory: Path) -> FetchResult:
@@ -92,7 +192,7 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
         )
         devices = known_dependencies(manifest)["audit_devices"] or []
         sandbox.discard_audit_logs([*read_stanzas(options.extra_config).values(), *devices])
-        node = _Node(sandbox, directory / "server.log", options)
+        node = _RestoredNode(sandbox, directory, options)
         seconds: dict[str, float] = {}
         steps: dict[str, Callable[[], None]] = {
             "start": lambda: node.start(stack, os.path.realpath(path), info.passport, environ),
@@ -133,17 +233,15 @@ def _check_seal(info: SnapshotInfo, options: NodeOptions, name: str) -> str:
     return seal_type
 
 
-class _Node:
-    def __init__(self, sandbox: Union[Sandbox, NoSandbox], log: Path, options: NodeOptions) -> None:
-        self._sandbox, self._log, self._options = sandbox, log, options
-        with sandbox.create_socket() as api, sandbox.create_socket() as cluster:
-            for probe in (api, cluster):
-                probe.bind(("127.0.0.1", 0))
-            self._port, self._cluster_port = api.getsockname()[1], cluster.getsockname()[1]
+class _RestoredNode(EphemeralNode):
+    _log_bytes = 2**20
+
+    def __init__(self, sandbox: Union[Sandbox, NoSandbox], directory: Path, options: NodeOptions) -> None:
+        super().__init__(directory, options.restore_timeout, sandbox.create_socket)
+        self._sandbox, self._options = sandbox, options
         url = f"http://127.0.0.1:{self._port}"
         self.client = VaultClient(Connection(url, namespace=options.namespace or None, connect=self._connect))
         self._admin = VaultClient(Connection(url, timeout=options.restore_timeout, retries=0, connect=self._connect))
-        self._has_exited: Callable[[], bool] = lambda: False
 
     def _connect(self, timeout: float) -> socket.socket:
         connection = self._sandbox.create_socket()
@@ -160,38 +258,34 @@ class _Node:
 
     def start(self, stack: ExitStack, binary: str, passport: Passport, environ: Mapping[str, str]) -> None:
         options, seal_type = self._options, passport["seal_type"]
-        configs = {"node.json": json.dumps(self._build_config(seal_type)).encode()}
+        home, timeout = self._sandbox.home, f"{self.timeout:.0f}s"
+        listener = {
+            "tls_disable": True,
+            "proxy_protocol_behavior": "use_always",
+            "http_read_timeout": timeout,
+            "max_request_duration": timeout,
+        }
+        seal = {} if seal_type == "shamir" else {seal_type: {**options.seal_options, **options.seal_credentials}}
+        configs = {"node.json": self._build_config("restored", home, listener, seal)}
         configs.update({"extra.hcl": options.extra_config.encode()} if options.extra_config else {})
         command, handles = self._sandbox.build_command(binary, configs)
         inherited = {name: value for name, value in environ.items() if name.startswith(_INHERITED)}
-        home = self._sandbox.home
-        with os.fdopen(open_file(self._log, os.O_WRONLY | os.O_APPEND | os.O_CREAT), "ab") as log:
-            try:
-                # pylint: disable-next=ansible-bad-function
-                process = subprocess.Popen(
-                    command,
-                    stdin=subprocess.DEVNULL,
-                    stdout=log,
-                    stderr=log,
-                    env={**inherited, "PATH": environ.get("PATH", os.defpath), "HOME": home, "TMPDIR": home},
-                    pass_fds=handles,
-                    start_new_session=True,
-                )
-            except OSError as error:
-                raise RestoredNodeError(f"Cannot run {command[0]}: {error.strerror}.") from error
-        stack.callback(self._kill, process)
-        self._has_exited = lambda: process.poll() is not None
-        self._wait("respond", lambda: read_health(self._admin).reachable)
+        inherited.update(PATH=environ.get("PATH", os.defpath), HOME=home, TMPDIR=home)
+        try:
+            self._launch(command, env=inherited, pass_fds=handles)
+        except OSError as error:
+            raise RestoredNodeError(f"Cannot run {command[0]}: {explain(error)}.") from error
+        stack.callback(self.kill)
+        self._wait("respond", lambda: self._read_health().reachable)
         # After the restore, the server still expects the number of key shares with which it was initialized.
         keys = operator.initialize(self._admin, passport["shares"] or 1, passport["threshold"] or 1)
         if seal_type == "shamir":
             operator.unseal(self._admin, keys["unseal_keys_b64"])
         self._admin.token = keys["root_token"]
-        self._wait("become active", self._is_active)
+        self.wait_active()
 
-    def _kill(self, process: subprocess.Popen[bytes]) -> None:
-        process.kill()
-        process.wait()
+    def kill(self) -> None:
+        super().kill()
         # The kernel ends the processes in the sandbox a moment after bwrap. They must not write to removed files.
         deadline = time.monotonic() + 10
         with suppress(OSError):
@@ -200,7 +294,7 @@ class _Node:
                 time.sleep(0.02)
 
     def restore(self, path: Path, index: int) -> None:
-        before = read_health(self._admin)
+        before = self._read_health()
         with open_for_reading(path, own=True) as file:
             self._admin.upload(f"{SNAPSHOT_API}-force", file, self._options.restore_timeout)
         self._admin.token = None
@@ -208,7 +302,7 @@ class _Node:
 
         def has_loaded() -> bool:
             # The request returns before the node loads the snapshot, which gets a Raft index above all others.
-            health = read_health(self._admin)
+            health = self._read_health()
             is_newer = (health.raft_applied_index or 0) > max(before.raft_applied_index or 0, index - 1)
             return bool(health.sealed or (health.http_status == 200 and is_newer and self._has_new_data()))
 
@@ -218,12 +312,12 @@ class _Node:
         return "post-unseal setup complete" in self._read_log().partition("applying snapshot")[2]
 
     def unseal(self, seal_type: str) -> None:
-        if read_health(self._admin).sealed:
+        if self._read_health().sealed:
             if seal_type != "shamir":
                 raise RestoredNodeError(f"The node sealed itself. Check that the {seal_type} seal has the right key.")
             if operator.unseal(self._admin, self._options.key_shares).get("progress"):
                 raise RestoredNodeError("The node needs more key shares.")
-        self._wait("become active", self._is_active)
+        self.wait_active()
 
     def log_in(self) -> None:
         options = self._options
@@ -242,27 +336,15 @@ class _Node:
         self.client.token = generate_root(self._admin, options.key_shares)
         return None
 
-    def _is_active(self) -> bool:
-        return read_health(self._admin).http_status == 200
+    def _read_health(self) -> NodeHealth:
+        return read_health(self._admin)
 
-    def _wait(self, action: str, condition: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + self._options.restore_timeout
-        while not self._has_exited():
-            with suppress(VaultError):
-                if condition():
-                    return
-            # The server would repeat such a failed attempt forever.
-            if re.search(_HOPELESS, self._read_log().partition("applying snapshot")[2]):
-                raise RestoredNodeError(f"The node cannot {action}.")
-            if time.monotonic() > deadline:
-                raise RestoredNodeError(f"The node did not {action} within {self._options.restore_timeout:g} s.")
-            time.sleep(0.1)
-        raise RestoredNodeError("The server has exited.")
+    def _error(self, problem: str) -> CustodesError:
+        return RestoredNodeError(f"The node {problem}.")
 
-    def _read_log(self) -> str:
-        with suppress(FileNotFoundError), open_for_reading(self._log, own=True) as file:
-            return file.read(_LOG_BYTES).decode(errors="replace")
-        return ""
+    def _is_hopeless(self) -> bool:
+        # The server would repeat such a failed attempt forever.
+        return bool(re.search(_HOPELESS, self._read_log().partition("applying snapshot")[2]))
 
     def explain(self, message: str) -> RestoredNodeError:
         """Return the error for a failed step, with the end of the log, which is removed with the node."""
@@ -271,27 +353,3 @@ class _Node:
         tail = " / ".join(hide_in_server_error(line)[:400] for line in lines[-3:])
         kind = ContentError if re.search(_DAMAGED_TABLE, log) else RestoredNodeError
         return kind(f"{message} The live cluster was not changed.{tail and f' The node logged: {tail}'}")
-
-    def _build_config(self, seal_type: str) -> dict[str, Any]:
-        options, timeout = self._options, f"{self._options.restore_timeout:.0f}s"
-        address, cluster_address = f"127.0.0.1:{self._port}", f"127.0.0.1:{self._cluster_port}"
-        listener = {
-            "address": address,
-            "cluster_address": cluster_address,
-            "tls_disable": True,
-            "proxy_protocol_behavior": "use_always",
-            "http_read_timeout": timeout,
-            "max_request_duration": timeout,
-            # OpenBao needs this option to generate a root token from key shares, and Vault 2 the one below.
-            "disable_unauthed_generate_root_endpoints": False,
-        }
-        seal = {seal_type: {**options.seal_options, **options.seal_credentials}}
-        return {
-            "api_addr": f"http://{address}",
-            "cluster_addr": f"https://{cluster_address}",
-            "disable_mlock": True,
-            "enable_unauthenticated_access": ["generate-root"],
-            "storage": {"raft": {"path": self._sandbox.home, "node_id": "restored", "performance_multiplier": "1"}},
-            "listener": {"tcp": listener},
-            **({} if seal_type == "shamir" else {"seal": seal}),
-        }

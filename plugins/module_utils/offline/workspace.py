@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The work directory of a restored node: one node at a time, and nothing left behind."""
+"""The work directories of ephemeral nodes, which leave nothing behind."""
 
 from __future__ import annotations
 
@@ -15,15 +15,19 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
+from ..base.directories import Directory, open_path
 from ..base.errors import BusyError, FileError, RestoredNodeError
 from ..base.files import explain
-from ..base.paths import make_directory, open_file, open_private_directory, remove_tree
+from ..base.paths import make_directory, make_temporary_directory, open_file, open_private_directory, remove_tree
 
 DISK_FACTOR = 5
 """Disk space as a multiple of the uncompressed data: the download, the server's copies of it, and its database."""
 BASE_BYTES = 512 * 2**20
 """Disk space and memory that a server needs for a small snapshot."""
 TAKEOVER_SECONDS = 60.0
+ESCROW_PREFIX = "custodes-escrow-"
+
+_EXIT_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
 
 
 def get_default_directory() -> Path:
@@ -57,9 +61,7 @@ def workspace(parent: Path, *, is_scheduled: bool = False) -> Iterator[Path]:
                 f"Cannot use the work directory {parent}: {explain(error)}. Nothing was started. Choose a directory "
                 "that only this user can write to."
             ) from error
-        for number in (signal.SIGTERM, signal.SIGHUP):
-            stack.callback(signal.signal, number, signal.signal(number, _exit_on_signal))
-        stack.callback(_remove, directory)
+        _remove_at_end(stack, directory)
         yield directory
 
 
@@ -80,6 +82,49 @@ def _acquire(lock: int, parent: Path, *, is_scheduled: bool) -> None:
             with suppress(ProcessLookupError):
                 os.kill(int(stopped := pid), signal.SIGTERM)
         time.sleep(0.1)
+
+
+@contextmanager
+def temporary_directory(parent: Path) -> Iterator[Path]:
+    """Yield a new directory for an escrow run, as `workspace` does. Several runs can share `parent`, such as /var/tmp.
+
+    Raises:
+        FileError: the directory cannot be created or removed.
+    """
+    with ExitStack() as stack:
+        try:
+            with open_path(parent, protected=True) as parent_directory:
+                for name in parent_directory.names():
+                    if name.startswith(ESCROW_PREFIX):
+                        _remove_unless_in_use(parent_directory, name)
+            directory = Path(make_temporary_directory(parent, ESCROW_PREFIX))
+            lock = open_file(directory / "lock", os.O_RDWR | os.O_CREAT)
+        except OSError as error:
+            raise FileError(
+                f"Cannot create a work directory in {parent}: {explain(error)}. Choose another directory."
+            ) from error
+        stack.callback(os.close, lock)
+        _remove_at_end(stack, directory)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield directory
+
+
+def _remove_unless_in_use(parent: Directory, name: str) -> None:
+    """Remove a directory left by a killed run. Skip directories owned by other users, who control their content."""
+    with suppress(OSError), parent.open_subdirectory(name) as leftover:
+        if leftover.status.st_uid == os.geteuid():
+            with leftover.read("lock") as lock:
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                parent.remove(name)
+
+
+def _remove_at_end(stack: ExitStack, directory: Path) -> None:
+    """Remove the directory when `stack` ends, also after SIGTERM or SIGHUP. Neither signal interrupts the removal."""
+    for number in _EXIT_SIGNALS:
+        stack.callback(signal.signal, number, signal.signal(number, _exit_on_signal))
+    stack.callback(_remove, directory)
+    for number in _EXIT_SIGNALS:
+        stack.callback(signal.signal, number, signal.SIG_IGN)
 
 
 def _exit_on_signal(number: int, _frame: object) -> None:

@@ -31,7 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import append_to_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_node import temporary_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import temporary_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import JOURNAL_FILE, Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from unit.local_attacker import run_as

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow, escrow_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow, escrow_migration, workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_isolation import (
     check_isolation,
     format_isolation_warning,
@@ -90,7 +90,7 @@ def test_the_environment_of_the_nodes() -> None:
 
 
 def test_the_work_directory_is_private_and_is_removed(tmp_path: Path) -> None:
-    with escrow_node.temporary_directory(tmp_path) as directory:
+    with workspace.temporary_directory(tmp_path) as directory:
         assert directory.stat().st_mode & 0o777 == 0o700
         (directory / "data").write_text("x")
     assert list(tmp_path.iterdir()) == []
@@ -99,20 +99,23 @@ def test_the_work_directory_is_private_and_is_removed(tmp_path: Path) -> None:
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
 def test_a_signal_removes_the_work_directory(tmp_path: Path, number: signal.Signals) -> None:
     before = signal.getsignal(number)
-    with pytest.raises(SystemExit), escrow_node.temporary_directory(tmp_path):
+    with pytest.raises(SystemExit), workspace.temporary_directory(tmp_path):
         signal.raise_signal(number)
     assert list(tmp_path.iterdir()) == []
     assert signal.getsignal(number) == before
 
 
 def test_the_directory_of_a_killed_run_is_removed_but_an_active_one_is_kept(tmp_path: Path) -> None:
-    stale_directory, active_directory = tmp_path / f"{escrow_node.PREFIX}left", tmp_path / f"{escrow_node.PREFIX}used"
+    stale_directory, active_directory = (
+        tmp_path / f"{workspace.ESCROW_PREFIX}left",
+        tmp_path / f"{workspace.ESCROW_PREFIX}used",
+    )
     for directory in (stale_directory, active_directory):
         directory.mkdir()
         (directory / "lock").touch()
     with (active_directory / "lock").open("rb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        with escrow_node.temporary_directory(tmp_path):
+        with workspace.temporary_directory(tmp_path):
             assert (stale_directory.exists(), active_directory.exists()) == (False, True)
 
 
@@ -121,8 +124,8 @@ def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytes
     """Merely opening another user's file in /tmp can do harm, for example if it is a tape device."""
     tmp_path.chmod(0o1777)
     foreign_directory, planted, victim = (
-        tmp_path / f"{escrow_node.PREFIX}theirs",
-        tmp_path / f"{escrow_node.PREFIX}planted",
+        tmp_path / f"{workspace.ESCROW_PREFIX}theirs",
+        tmp_path / f"{workspace.ESCROW_PREFIX}planted",
         tmp_path / "victim",
     )
     victim.write_text("of root")
@@ -133,7 +136,7 @@ def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytes
     os.chown(foreign_directory, 65534, 65534)
     opened: list[Any] = []
     monkeypatch.setattr(fcntl, "flock", lambda file, _flags: opened.append(file))
-    with escrow_node.temporary_directory(tmp_path) as directory:
+    with workspace.temporary_directory(tmp_path) as directory:
         assert sorted(tmp_path.iterdir()) == sorted([foreign_directory, planted, victim, directory])
     assert len(opened) == 1, "the run's own lock"
 
@@ -141,7 +144,7 @@ def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytes
 def test_a_work_directory_that_cannot_be_created(tmp_path: Path) -> None:
     with (
         pytest.raises(FileError, match="Cannot create a work directory in"),
-        escrow_node.temporary_directory(tmp_path / "nowhere"),
+        workspace.temporary_directory(tmp_path / "nowhere"),
     ):
         pass
 
@@ -149,11 +152,13 @@ def test_a_work_directory_that_cannot_be_created(tmp_path: Path) -> None:
 # ---- an ephemeral node
 
 
-def make_ephemeral_node(tmp_path: Path, script: str, timeout: float = 30.0, **kwargs: Any) -> escrow_node.EphemeralNode:
+def make_ephemeral_node(
+    tmp_path: Path, script: str, timeout: float = 30.0, **kwargs: Any
+) -> escrow_migration.EscrowNode:
     program = tmp_path / "vault"
     program.write_text(f"#!/bin/sh\n{script}\n")
     program.chmod(0o700)
-    return escrow_node.EphemeralNode(tmp_path / "node", str(program), {"PATH": os.environ["PATH"]}, timeout, **kwargs)
+    return escrow_migration.EscrowNode(tmp_path / "node", str(program), {"PATH": os.environ["PATH"]}, timeout, **kwargs)
 
 
 def test_the_error_includes_the_log_if_vault_exits(tmp_path: Path) -> None:
@@ -176,7 +181,7 @@ def test_a_vault_that_hangs_is_killed(tmp_path: Path) -> None:
 
 
 def test_reports_a_missing_vault_binary(tmp_path: Path) -> None:
-    ephemeral_node = escrow_node.EphemeralNode(tmp_path / "node", "no-such-vault", {}, 1.0)
+    ephemeral_node = escrow_migration.EscrowNode(tmp_path / "node", "no-such-vault", {}, 1.0)
     with ephemeral_node, pytest.raises(EscrowError, match=r"Cannot run no-such-vault: .*vault_binary"):
         ephemeral_node.start({})
 
