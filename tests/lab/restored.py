@@ -37,7 +37,7 @@ def create_login(cluster: VaultCluster, name: str = "custodes-restored", namespa
     client = cluster.client()
     client.adapter.namespace = namespace or None
     role = create_approle(client, name, name, read_policy(name))
-    client.write(f"auth/approle/role/{name}", secret_id_bound_cidrs="192.0.2.1/32")
+    client.write(f"auth/approle/role/{name}", secret_id_bound_cidrs="192.0.2.1/32", token_no_default_policy=True)
     return {"restored_role_id": role.role_id, "restored_secret_id": role.secret_id}
 
 
