@@ -8,7 +8,6 @@ from __future__ import annotations
 from queue import Queue
 
 import pytest
-
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import sources
 
