@@ -10,7 +10,6 @@ Sources: Loki's and Elasticsearch's HTTP API documentation.
 
 from __future__ import annotations
 
-import base64
 import json
 import os
 import re
@@ -355,8 +354,7 @@ def _fetch(backend: Backend, address: str, body: Any = None, method: Optional[st
     if backend.token:
         headers["Authorization"] = f"Bearer {backend.token}"
     elif backend.user:
-        credentials = base64.b64encode(f"{backend.user}:{backend.password or ''}".encode()).decode()
-        headers["Authorization"] = f"Basic {credentials}"
+        headers.update(http_api.basic_login(backend.user, backend.password))
     if backend.tenant:
         headers["X-Scope-OrgID"] = backend.tenant
     data = None if body is None else json.dumps(body).encode()

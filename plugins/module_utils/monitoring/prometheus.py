@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import base64
 import json
 import re
 import ssl
@@ -90,8 +89,7 @@ class Http:
         self._server_name = server_name
         self._headers = dict(headers or {})
         if username:
-            encoded = base64.b64encode(f"{username}:{password}".encode()).decode()
-            self._headers["Authorization"] = f"Basic {encoded}"
+            self._headers.update(http_api.basic_login(username, password))
         try:
             # Loading the system's CA certificates takes up to 0.1 s, and plain HTTP does not need them.
             is_plain_http = self.url.startswith("http://") and not ca_cert

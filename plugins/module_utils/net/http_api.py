@@ -48,6 +48,11 @@ def request(
     return exchange(peer, send, context, Deadline(deadline.TIMEOUTS_PER_REQUEST * timeout, timeout), proxy)
 
 
+def basic_login(user: str, password: Optional[str]) -> dict[str, str]:
+    """Return the header of HTTP basic authentication."""
+    return {"Authorization": "Basic " + b64encode(f"{user}:{password or ''}".encode()).decode()}
+
+
 def _split_url(url: str, name: str) -> Url:
     """Parse a URL. Unlike parse_url(), accept an international host name, and ignore a user name and a fragment."""
     with suppress(ValueError):

@@ -51,13 +51,13 @@ class Kubectl:
             raise KubectlError(
                 "Cannot reach Kubernetes: kubectl is not on the PATH of this host. Install kubectl.", "Unusable"
             )
-        if re.search(r"[{\n]", self.kubeconfig or ""):
-            # The content has credentials, which must reach neither the command line nor an error.
-            raise KubectlError("The kubeconfig option is not the path of a file. Set it to a path.", "Unusable")
         return self.build(*arguments)
 
     def build(self, *arguments: str) -> list[str]:
-        """Return the command line without any check, for a caller that stores it or runs it in another way."""
+        """Return the command line even if kubectl is missing, for a caller that stores it. Raises KubectlError."""
+        if re.search(r"[{\n]", self.kubeconfig or ""):
+            # The content has credentials, which must reach neither the command line nor an error.
+            raise KubectlError("The kubeconfig option is not the path of a file. Set it to a path.", "Unusable")
         options = {"kubeconfig": self.kubeconfig, "context": self.context, "namespace": self.namespace}
         return ["kubectl", *(f"--{name}={value}" for name, value in options.items() if value), *arguments]
 

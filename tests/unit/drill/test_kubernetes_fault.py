@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
 
@@ -83,3 +83,11 @@ def test_failure_has_the_reason_without_the_noise_of_kubectl(cause, is_permissio
     message = FAULT.why_unhealthy(lambda _argv: (1, f"{empty}\nE1226 11:00:00.1 1 memcache.go:265] retry\n{reason}\n"))
     assert f"status 1: {reason}." in message
     assert ("manifests/rbac/drill-fault.yml" in message) is is_permission
+
+
+def test_the_content_of_a_kubeconfig_does_not_reach_a_command_line() -> None:
+    fault = kubernetes_fault(
+        "logs", {"workload": "statefulset/loki", "namespace": "a", "kubeconfig": "users:\n- token"}
+    )
+    with pytest.raises(CustodesError, match="not the path of a file"):
+        fault._choose_options(lambda argv: pytest.fail(str(argv)))

@@ -44,6 +44,7 @@ class Runner:
     def __call__(self, *, check: bool = False, no_log: bool = False, **options: Any) -> Result:
         """Run the module and return its result. An exception other than SystemExit is a bug, and fails the test."""
         module_args = {**self.options, **options, "_ansible_check_mode": check, "_ansible_no_log": no_log}
+        self._capsys.readouterr()
         with patch_module_args(module_args), pytest.MonkeyPatch.context() as patch:
             patch.setattr("subprocess.Popen", _start_without_fork)
             with pytest.raises(SystemExit):

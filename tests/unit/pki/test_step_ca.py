@@ -33,7 +33,7 @@ class Server:
 
     def __call__(self, method: str, url: str, _timeout: float, _limit: int, *content: Any, **_options: Any) -> Response:
         path = url.removeprefix(f"{URL}/")
-        self.calls.append((method, path, content and json.loads(content[0])))
+        self.calls.append((method, path, content[0] and json.loads(content[0])))
         response = self.responses.get(path, (404, {"status": 404, "message": "Not Found"}))
         if isinstance(response, Exception):
             raise response
@@ -47,6 +47,17 @@ def make_client(server: Server) -> StepCa:
 
 def make_provisioner_page(*entries: Any, cursor: str = "") -> dict[str, Any]:
     return {"provisioners": list(entries), "nextCursor": cursor}
+
+
+def test_a_login_in_the_url_is_sent() -> None:
+    headers = {}
+
+    def send(*arguments, **_options):
+        headers.update(arguments[5])
+        return Response(200, b'{"status": "ok"}')
+
+    StepCa("https://al%40ice:secret@ca", send=send).check_health()
+    assert headers == {"Authorization": "Basic YWxAaWNlOnNlY3JldA=="}
 
 
 def test_signing_request() -> None:
