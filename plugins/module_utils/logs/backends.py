@@ -27,8 +27,8 @@ from ..base.input_files import open_input
 from ..base.redaction import Redactor
 from ..base.untrusted import DataError, check_types, check_value_count, load_json
 from ..net import http_api, transport
-from ..net.ca_file import create_tls_context
 from ..net.deadline import TIMEOUTS_PER_REQUEST
+from ..net.tls import create_tls_context
 from .marker import is_marker_line
 from .search_queries import MAX_HITS, find_candidates
 

@@ -20,7 +20,7 @@ from typing import Any, Optional
 
 from ..base.errors import LogsError
 from ..base.input_files import open_input
-from ..net.ca_file import create_tls_context
+from ..net.tls import create_tls_context
 from .formats import Section
 from .lua import build_lua_filter
 

@@ -15,7 +15,7 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..base.errors import LogsError
-from ..net.ca_file import create_tls_context
+from ..net.tls import create_tls_context
 from . import disk, fluent_bit, listeners, queues, snippet
 from .outputs import PRIMARY, SECONDARY, apply_preset, uses_api_key
 

@@ -18,7 +18,7 @@ from ..base.redaction import HIDDEN, hide_url
 from ..base.times import parse_timestamp
 from ..base.untrusted import DataError, load_json
 from ..net import http_api, transport
-from ..net.ca_file import create_tls_context
+from ..net.tls import create_tls_context
 
 Response = tuple[int, str]
 """An HTTP status and a body."""

@@ -15,7 +15,7 @@ from urllib.parse import unquote, urlsplit
 from urllib.request import getproxies, proxy_bypass
 
 from . import deadline
-from .ca_file import create_tls_context
+from .tls import create_tls_context
 from .transport import Deadline, HttpError, Response, Url, exchange, prepare
 
 

@@ -1,10 +1,16 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Create an escrow snapshot: check the isolation of the host, create, verify and store the snapshot, and clean up."""
+"""Create an escrow snapshot: check the isolation of the host, create, verify and store the snapshot, and clean up.
+
+Like the original Vault, a restored copy revokes expired leases. For example, it deletes database users that
+applications still use. Vault has no option to disable revocation, so the network must block the copy's access.
+"""
 
 from __future__ import annotations
 
+import re
+import socket
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -19,6 +25,7 @@ from ..backup.take import verify_copy
 from ..base.errors import CustodesError, EscrowError, FileError, SnapshotError
 from ..base.files import new_file
 from ..base.service_paths import is_exposed
+from ..net.ports import probe_ports
 from ..snapshot.archive import verify_file
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import Manifest, Origin, check_fields, known_dependencies, known_seal_type
@@ -27,12 +34,56 @@ from ..snapshot.passport import get_passport
 from ..stores.base import Store
 from ..vault.config_changes import read_stanzas
 from ..vault.products import OPENBAO
-from . import escrow_isolation
 from .escrow_migration import EscrowNode, Seal, Steps, migrate, verify_escrow
 from .workspace import temporary_directory
 
+_TARGET = re.compile(r"\[?([^\[\]]+?)\]?:([0-9]{1,5})")
+
+
 CHUNK = 1024 * 1024
 """Size of the chunks that are written to the store, in bytes."""
+
+
+def check_isolation(
+    targets: Sequence[str], timeout: float, connect: Callable[..., Any] = socket.create_connection
+) -> None:
+    """Open a TCP connection to all targets in parallel, and fail if one succeeds.
+
+    Args:
+        targets: ``host:port``, or ``[address]:port`` for IPv6.
+        timeout: Timeout for each connection, in seconds.
+        connect: Function that opens a connection.
+
+    Raises:
+        EscrowError: A target is reachable or invalid.
+    """
+    addresses = []
+    for target in targets:
+        match = _TARGET.fullmatch(target)
+        if match is None or not 0 < int(match.group(2)) < 65536:
+            raise EscrowError(f"'{target}' in must_not_reach is not HOST:PORT. Nothing was started. Fix that entry.")
+        addresses.append((match.group(1), int(match.group(2))))
+
+    reachable_targets = [
+        target for target, reachable in zip(targets, probe_ports(addresses, timeout, connect)) if reachable
+    ]
+    if reachable_targets:
+        raise EscrowError(
+            f"This host can reach {', '.join(reachable_targets)}: a restored copy of Vault would revoke leases that "
+            "are still in use on those systems. Nothing was started. Isolate this host so that it can reach only the "
+            "KMS and the stores, or use another host."
+        )
+
+
+def format_isolation_warning(targets: Sequence[str], key_counts: dict[str, int]) -> str:
+    """Return a warning about the systems whose isolation was not checked."""
+    leases = sum(number for prefix, number in key_counts.items() if prefix.startswith("sys/expire"))
+    summary = f"The snapshot has {leases} leases. The only check was that this host cannot reach {', '.join(targets)}"
+    return (
+        f"{summary if targets else 'must_not_reach is empty, so no isolation was checked'}. This host might be able to "
+        "reach other systems on which a restored copy of Vault would revoke leases. Those systems cannot be listed, "
+        "because the snapshot is encrypted."
+    )
 
 
 @dataclass(frozen=True)
@@ -127,9 +178,9 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
         )
     _check_audit_stanzas(source, request.extra_config)
     _check_audit_paths(source, request.extra_config)
-    escrow_isolation.check_isolation(request.must_not_reach, 3.0)
+    check_isolation(request.must_not_reach, 3.0)
     result: dict[str, Any] = {
-        "isolation_warning": escrow_isolation.format_isolation_warning(request.must_not_reach, source["key_counts"])
+        "isolation_warning": format_isolation_warning(request.must_not_reach, source["key_counts"])
     }
     result["stores"] = [store.label for store in request.stores]
     missing: list[Store] = []

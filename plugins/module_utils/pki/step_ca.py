@@ -25,8 +25,7 @@ from urllib.parse import quote, unquote, urlsplit
 from ..base.errors import CaError
 from ..base.untrusted import estimate_memory, load_json
 from ..net import http_api, transport
-from ..net.ca_file import find_system_trust_store
-from ..net.tls_errors import explain_certificate_error
+from ..net.tls import explain_certificate_error, find_system_trust_store
 from .certificates import describe_issuer
 from .jose import decrypt_key, sign_jwt
 

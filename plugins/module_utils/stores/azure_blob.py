@@ -16,7 +16,7 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..base.errors import StoreError
-from ..net.ca_file import find_system_trust_store
+from ..net.tls import find_system_trust_store
 from .base import make_import_error
 from .sdk import Properties, SdkStore, configure_session
 

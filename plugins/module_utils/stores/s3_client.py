@@ -20,9 +20,8 @@ from ..base.redaction import Redactor
 from ..base.text import escape_line
 from ..base.times import parse_datetime, parse_retry_after
 from ..base.untrusted import DataError, estimate_memory, join_chunks, limit_chunks
-from ..net.ca_file import find_system_trust_store
 from ..net.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
-from ..net.tls_errors import explain_certificate_error
+from ..net.tls import explain_certificate_error, find_system_trust_store
 from .options import RETRIES, TIMEOUT
 
 CONNECT_TIMEOUT = 5

@@ -15,8 +15,8 @@ from typing import Any, NamedTuple, Optional
 
 from ..base.errors import CustodesError, InvalidResponseError, RefusedError, StoreError
 from ..base.redaction import Redactor
-from ..net.ca_file import find_system_trust_store
 from ..net.deadline import finish_in_time
+from ..net.tls import find_system_trust_store
 from .base import StoredSnapshot, describe_object
 from .filesystem import MAX_ENTRIES
 from .objects import LOCK_PREFIX, ObjectStore

@@ -35,9 +35,8 @@ from ..base.errors import (
 from ..base.untrusted import DataError, limit_response, restrict_session
 from ..net.deadline import convert_parser_errors, finish_in_time, require_progress
 from .connection import Connection
-from .failures import describe_proxy, from_exception, from_response, is_transient
+from .failures import describe_proxy, from_exception, from_response, is_transient, send_with_backoff
 from .products import ROOT_NAMESPACE_PATH
-from .rate_limit import send_with_backoff
 from .responses import check_leader_address, get_size_limit, invalid_response_error, parse_body
 from .route import Route
 

@@ -12,7 +12,7 @@ from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
 from ..base.errors import VaultConfigError
-from ..net.ca_file import find_system_trust_store
+from ..net.tls import find_system_trust_store
 
 
 @dataclass(frozen=True)

@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import files, service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import TYPES
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.ca_file import create_tls_context
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from unit.local_attacker import SECRET, UID, Attacker, start_attacker
 from unit.vault.fake import FakeVault

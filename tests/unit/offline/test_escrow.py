@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow, escrow_migration, workspace
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_isolation import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import (
     check_isolation,
     format_isolation_warning,
 )

@@ -11,6 +11,30 @@ import ssl
 from ..base.files import read_regular
 from ..base.untrusted import MAX_BYTES
 
+_EXPLANATIONS = {
+    ("has expired",): "the server's certificate has expired. Renew it.",
+    ("not yet valid",): "the server's certificate is not valid yet. Compare the clocks of both hosts.",
+    ("mismatch", "doesn't match", "not valid for"): (
+        "the server's certificate is for another host name. Use a host name that the certificate lists."
+    ),
+    ("unable to get local issuer", "unable to get issuer", "self-signed", "self signed"): (
+        "the server's certificate was not issued by a trusted CA. Set {option} to the CA that issued it."
+    ),
+}
+
+
+def explain_certificate_error(text: str, option: str = "ca_cert") -> str | None:
+    """Return the cause and the next step, or None if the error is not recognized.
+
+    Args:
+        text: Message of the TLS error.
+        option: Name of the option that sets the trusted CA certificates.
+    """
+    for phrases, explanation in _EXPLANATIONS.items():
+        if any(phrase in text for phrase in phrases):
+            return explanation.format(option=option)
+    return None
+
 
 def find_system_trust_store() -> str | bool:
     """Return the path of OpenSSL's CA bundle. If there is none, return True, which selects the library's bundle."""
