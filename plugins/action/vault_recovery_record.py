@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock, process, report
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.metrics import render_metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import render_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as _client  # noqa: F401
 
 STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]

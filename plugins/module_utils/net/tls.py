@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Load CA certificates from a file. Pass only the content to OpenSSL, which would follow links and block on a FIFO."""
+"""Verify servers: load the CA certificates, and explain why a certificate was rejected.
+
+OpenSSL gets only the content of a CA file, because it would follow links and block on a FIFO.
+"""
 
 from __future__ import annotations
 

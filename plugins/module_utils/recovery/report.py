@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
+from ..base import textfile
 from ..base.renamed import STEP_DETAILS, with_earlier_keys
 from ..base.text import escape_line, escape_markdown, markdown_row
 from ..base.user import user_name
@@ -27,6 +28,14 @@ LOST_WINDOW = (
     "Access that was withdrawn after the snapshot is valid again. Next, run the playbook "
     "custodes.security_dr.review_lost_window. See docs/runbooks/disasters/lost-window.md."
 )
+
+
+def render_metrics(record: RecoveryRecord, finished_at: float) -> str:
+    """Return the metrics of a recovery record in the Prometheus text format. `finished_at` is a Unix time."""
+    # The node distinguishes the files of several clusters on one controller.
+    labels = {"result": record["status"], "node": min(record["nodes"], default="")}
+    family = ("last_run_timestamp_seconds", "End of the last recovery.", [(labels, finished_at)])
+    return textfile.render_gauges("custodes_recovery_", [family])
 
 
 @dataclass(frozen=True)
