@@ -18,7 +18,7 @@ import zlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
-from functools import partial, reduce
+from functools import reduce
 from typing import IO, Any, NamedTuple, Union
 from urllib.parse import quote, urlencode
 
@@ -27,7 +27,6 @@ from ..base.input_files import open_input
 from ..base.untrusted import DataError, check_types
 from ..logs.backends import Backend, call_api, validate_backend
 from ..logs.search_queries import MESSAGE_FIELDS
-from ..net.deadline import start_in_thread
 from .entries import Entry, clean_text, get_object
 
 AUDIT_FILE = "audit_file"
@@ -207,11 +206,8 @@ def _read_search(backend: Backend, start: float, end: float, report: Report, wor
                 report(f"{backend.name} searched only some shards. Check the health of its cluster.")
             if not hits:
                 return
-            fetch = partial(call_api, backend, "POST", "/_search/scroll", {"scroll": "5m", "scroll_id": scroll})
-            # The server prepares the next page while the caller parses this one. A search for words ends earlier.
-            get_next = fetch if words else start_in_thread(fetch).result
             yield from (hit["_source"] for hit in hits)
-            page = get_next()
+            page = call_api(backend, "POST", "/_search/scroll", {"scroll": "5m", "scroll_id": scroll})
     finally:
         with suppress(LogsError):
             if scroll:
