@@ -16,7 +16,7 @@ from ..base.files import explain, new_file, read_json, write_json
 from ..base.paths import make_directory
 from ..base.renamed import REPORTS, with_earlier_keys
 from ..base.text import escape_line
-from ..notify.receivers import SEVERITIES
+from ..notify.events import SEVERITIES
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
 MAX_SUMMARY_ITEMS = 10

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from ..notify.receivers import SEVERITIES
+from ..notify.events import SEVERITIES
 
 __all__ = ["RULES", "SEVERITIES", "Rule"]
 

@@ -34,7 +34,7 @@ from ..base.paths import open_for_reading, remove_file, split
 from ..base.renamed import DETECTION_RULES, EVIDENCE, with_earlier_keys
 from ..base.times import format_utc
 from ..base.untrusted import load_json
-from ..notify.receivers import RULES_OF_ANY_USER
+from ..notify.events import RULES_OF_ANY_USER
 from . import earlier_state
 from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES

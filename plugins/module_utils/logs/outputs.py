@@ -13,12 +13,6 @@ Sources: the Fluent Bit 5.1.1 manual and source code, and tests with that versio
   Elasticsearch, so the type es uses it, except with an API key, which only `es` can send.
 - Loki rejects a line that is more than an hour older than the newest line of its stream. Fluent Bit retries chunks in
   any order, so it would lose most of a long outage. With HOUR_FILTER, each hour is a stream of its own.
-
-Sources: the Fluent Bit 5.1.1 source code, and tests with that version. The plugin differs from the other outputs:
-
-- It copies each chunk to a queue of its own, and counts the lines as delivered before it uploads them.
-- It treats unlimited retries as five retries.
-- It verifies the certificate chain, but ignores `tls.verify_hostname`.
 """
 
 from __future__ import annotations
@@ -29,23 +23,10 @@ from typing import Any
 from urllib.parse import quote
 
 from ..base.errors import LogsError
+from . import s3
 from .formats import Section
-from .inputs import get_storage_path
 from .lua import build_lua_filter
 from .queues import CONNECTIONS, get_retry_limit
-
-_NAME = (r"[\w.-]+", "letters, digits, dots, hyphens and _")
-OPTIONS = {
-    "bucket": _NAME,
-    "region": _NAME,
-    "storage_class": _NAME,
-    "prefix": (r"[\w=.-]+(/[\w=.-]+)*", "a path such as logs/hosts"),
-    "endpoint": (r"https?://[\w.-]+(:[1-9]\d{0,3}|:[1-5]\d{4})?", "a URL without a path or a password"),
-    "ca_file": (r"/.+", "an absolute path"),
-    "upload_seconds": (r"[1-9]\d*", "a number of seconds"),
-}
-"""The pattern of each option, and its description for error messages."""
-
 
 PRIMARY, SECONDARY, LOCAL = "primary", "secondary", "local"
 """The outputs' aliases, which appear as labels on their metrics."""
@@ -80,50 +61,10 @@ _LABEL_VALUE = re.compile(r"[^,\"]+")
 
 
 def build_outputs(options: Mapping[str, Any]) -> list[Section]:
-    """Return the output for the OPTIONS in options["s3"], or no output if it is empty. Raises LogsError."""
-    spec = {name: str(value) for name, value in (options.get("s3") or {}).items() if value is not None}
-    if not spec:
-        return []
-    for name in ("bucket", "region", *spec):
-        pattern, meaning = OPTIONS[name]
-        if not re.fullmatch(pattern, spec.get(name, ""), re.ASCII):
-            raise LogsError(f"The s3 output's {name} is missing or invalid. Use {meaning}. Nothing was changed.")
-    limit, interval = str(options["queue_max_bytes"]), int(spec.get("upload_seconds", 300))
-    # A request blocks the output, and new chunks stay in memory until it ends. The output retries six times per
-    # interval, so a longer timeout would block it all the time.
-    timeout = f"{max(3, min(10, interval // 12))}s"
-    section = {
-        "name": "s3", "alias": "s3", "match": "*",
-        **{name: spec[name] for name in ("bucket", "region", "endpoint", "storage_class") if name in spec},
-        **({"tls.ca_file": spec["ca_file"]} if "ca_file" in spec else {}), "tls.verify": "on",
-        "s3_key_format": f"/{spec.get('prefix', 'logs')}/%Y/%m/%d/${{HOSTNAME}}/%H%M%S-$UUID.json.gz",
-        # A killed multipart upload would hide its lines. A bucket with object lock requires the checksum.
-        "use_put_object": "on", "send_content_md5": "on", "total_file_size": "20M", "compression": "gzip",
-        "json_date_format": "iso8601", "upload_timeout": f"{interval}s",
-        "store_dir": f"{get_storage_path(options)}/s3", "store_dir_limit_size": limit,
-        "storage.total_limit_size": limit, "retry_limit": 2_000_000_000,
-        "net.connect_timeout": timeout, "net.io_timeout": timeout, "auto_retry_requests": "off",
-    }  # fmt: skip
-    return [section]
-
-
-def warnings(spec: Mapping[str, Any]) -> list[str]:
-    """Return a warning if any public certificate would be accepted for the endpoint."""
-    if not spec or spec.get("ca_file") or str(spec.get("endpoint")).startswith("http:"):
-        return []
-    message = (
-        "Fluent Bit's s3 output does not verify the host name in the server's certificate. An attacker on the network "
-        "path with any trusted certificate can read the uploads. Set ca_file to a CA that issues certificates only "
-        "to you, or use a private network path to the bucket."
-    )
-    return [message]
-
-
-def build_outputs(options: Mapping[str, Any]) -> list[Section]:
     """Return one section per output. See fluent_bit.build_sections() for `options`. Raises LogsError."""
     backends = [_build_backend(alias, options) for alias in (PRIMARY, SECONDARY)]
     limit = int(options["queue_max_bytes"])
-    return [*backends, _build_local_file(options["local_file"], limit), *build_outputs(options)]
+    return [*backends, _build_local_file(options["local_file"], limit), *s3.build_outputs(options)]
 
 
 def build_filters(outputs: Iterable[Section]) -> list[Section]:

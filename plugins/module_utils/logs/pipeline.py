@@ -12,8 +12,7 @@ from typing import Any
 from ..base.errors import LogsError
 from ..base.module_options import list_unknown
 from ..base.redaction import find_inline_secrets, looks_like_token
-from . import defaults, fluent_bit, kubernetes, listeners, preflight, rotation, snippet
-from . import outputs as s3
+from . import defaults, fluent_bit, kubernetes, listeners, preflight, rotation, s3, snippet
 from .formats import PARSERS_FILE
 from .inputs import UNIT
 from .install import UNITS_DIRECTORY, CommandRunner, File, Installation, environment_file, metrics_ready

@@ -17,7 +17,8 @@ from ..base.errors import ConfigError, FileError
 from ..base.settings import read
 from ..net import transport
 from . import receivers
-from .receivers import SEVERITIES, Destination, Event
+from .events import SEVERITIES, Event
+from .receivers import Destination
 from .spool import Entry, Spool
 
 BACKOFF, MAX_BACKOFF, MAX_RETRY_AFTER = 60.0, 1800.0, 3600.0

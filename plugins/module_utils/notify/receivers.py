@@ -15,22 +15,13 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import ConfigError
 from ..base.settings import read
 from ..net.transport import parse_url
-
-SEVERITIES = ("info", "low", "medium", "high", "critical")
-"""Severity levels in ascending order."""
-
-Event = Mapping[str, Any]
-"""One line of alerts.log: id, time, state, host, fingerprint, rule, severity, subject, summary, evidence and more."""
-
-RULES_OF_ANY_USER = ("process.", "listener.", "scan.")
-"""Prefixes of the rules whose events a user may be able to cause in the name of root."""
-
+from .events import Event
 
 MAX_BATCH_EVENTS = 50
 MAX_BODY = 256 * 1024

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from ..base.times import to_unix_time
 from ..base.untrusted import load_json
-from .receivers import RULES_OF_ANY_USER, SEVERITIES, Event
+from .events import RULES_OF_ANY_USER, SEVERITIES, Event
 
 MAX_EVENT_BYTES = 16 * 1024
 """Maximum size of a JSON-encoded event in bytes. Larger events are sent without their evidence (see alerts.log)."""
