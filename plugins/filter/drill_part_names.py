@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import DRILL_PARTS, NEVER
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import DRILL_PARTS
 
 DOCUMENTATION = r"""
 name: drill_part_names
@@ -44,7 +44,7 @@ _value:
 def drill_part_names(names: list[str]) -> list[str]:
     """Return today's names."""
     for name in DRILL_PARTS.keys() & names:
-        Display().deprecated(f"The drill part {name} is deprecated. Use {DRILL_PARTS[name]}.", date=NEVER)
+        Display().deprecated(f"The drill part {name} is deprecated. Use {DRILL_PARTS[name]}.", date="9999-12-31")
     return list(dict.fromkeys(DRILL_PARTS.get(name, name) for name in names))
 
 

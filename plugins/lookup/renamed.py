@@ -5,13 +5,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from ansible.errors import AnsibleLookupError
-from ansible.plugins.lookup import LookupBase
-from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER, VARIABLES
-
 DOCUMENTATION = r"""
 name: renamed
 short_description: Read a renamed variable by its earlier name
@@ -44,6 +37,13 @@ _raw:
   elements: raw
 """
 
+from typing import Any
+
+from ansible.errors import AnsibleLookupError
+from ansible.plugins.lookup import LookupBase
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import VARIABLES
+
 
 class LookupModule(LookupBase):  # type: ignore[misc]
     """See DOCUMENTATION."""
@@ -58,5 +58,5 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             raise AnsibleLookupError(f"Cannot look up the earlier name of {name}: this variable was never renamed.")
         if earlier not in variables:
             return default
-        Display().deprecated(f"The variable {earlier} is deprecated. Use {name}.", date=NEVER)
+        Display().deprecated(f"The variable {earlier} is deprecated. Use {name}.", date="9999-12-31")
         return self._templar.template(variables[earlier])

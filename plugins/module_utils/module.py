@@ -174,6 +174,10 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         message = escape_message(Redactor(getattr(self, "params", {})).text(warning))
         super().warn(mask_values(message, self.no_log_values), **kwargs)
 
+    def warn_of_earlier_name(self, message: str) -> None:
+        """Report a deprecation. The sanity tests need `renamed.NEVER` as a literal."""
+        self.deprecate(message, date="9999-12-31", collection_name="custodes.security_dr")
+
     def need_hvac(self) -> None:
         """Fail if hvac is missing. A module calls this method if only some of its options need Vault."""
         from .vault.client import HVAC_IMPORT_ERROR  # noqa: PLC0415

@@ -166,7 +166,7 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, describe_command
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER, deprecated_aliases
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import earlier, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault, systemd_fault
@@ -210,9 +210,7 @@ def main() -> None:
         required_one_of=[("systemd_unit", "kubernetes", "commands")],
     )
     if module.params["state"] == "undone":
-        module.deprecate(
-            "The state undone is deprecated. Use rolled_back.", date=NEVER, collection_name="custodes.security_dr"
-        )
+        module.warn_of_earlier_name("The state undone is deprecated. Use rolled_back.")
         module.params["state"] = "rolled_back"
     module.run(lambda: _with_earlier_keys(_apply_state(module)))
 

@@ -149,7 +149,6 @@ restarted:
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import (
-    NEVER,
     RESULTS,
     deprecated_aliases,
 )
@@ -197,7 +196,7 @@ def main() -> None:
     for name in ("primary", "secondary"):
         if "bound_bytes" in (module.params[name] or {}):
             message = f"{name}.bound_bytes is deprecated. Use {name}.queue_max_bytes."
-            module.deprecate(message, date=NEVER, collection_name="custodes.security_dr")
+            module.warn_of_earlier_name(message)
 
     def run(command: Any, environment: Any) -> tuple[int, str]:
         try:

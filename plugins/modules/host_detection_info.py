@@ -130,7 +130,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import AGENT_SETTINGS, NEVER, RESULTS
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import AGENT_SETTINGS, RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -161,7 +161,7 @@ def main() -> None:
         for section in ("persistence", "processes"):
             for name in sorted(AGENT_SETTINGS.keys() & ((config or {}).get(section) or {})):
                 message = f"{section}.{name} is deprecated. Use {section}.{AGENT_SETTINGS[name]}."
-                module.deprecate(message, date=NEVER, collection_name="custodes.security_dr")
+                module.warn_of_earlier_name(message)
         del report["delivery"], report["problem"]
         return {"changed": False, **report}
 

@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import Any
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER, RESULTS, with_earlier_keys
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.earlier import downgrade, upgrade
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 
@@ -65,7 +65,7 @@ def warn_about_earlier_names(spec: Mapping[str, Mapping[str, Any]], arguments: M
     if (state := arguments.get("state")) in STATES:
         messages.append(f"The state {state} is deprecated. Use {STATES[state]}.")
     for message in messages:
-        Display().deprecated(message, date=NEVER)
+        Display().deprecated(message, date="9999-12-31", collection_name="custodes.security_dr")
     return bool(messages)
 
 

@@ -32,7 +32,7 @@ class AuthProxy(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         """Forward the request to the log store, and return the answer."""
         body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-        scheme, _, token = self.headers.get("Authorization", "").partition(" ")
+        scheme, _space, token = self.headers.get("Authorization", "").partition(" ")
         if scheme == "Basic":
             token = base64.b64decode(token).decode().partition(":")[2]
         if token not in TOKENS.read_text().split():

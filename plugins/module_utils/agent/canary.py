@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
 from ..base.text import escape_line
-from .config import read_config
+from .config import enable_site_packages, read_config
 
 if TYPE_CHECKING:
     import argparse
@@ -42,11 +42,7 @@ class Canary:
         """Run this command. Return the exit code. Raises ConfigError."""
         import signal  # noqa: PLC0415 - the other commands do not need it
 
-        if sys.flags.no_site:
-            # The agent starts without site-packages to make detection faster. This command needs hvac.
-            import site  # noqa: PLC0415
-
-            site.main()
+        enable_site_packages()
         from ..monitoring import canary  # noqa: PLC0415
         from ..monitoring.canary_settings import Settings  # noqa: PLC0415
         from ..vault.client import HVAC_IMPORT_ERROR, VaultClient  # noqa: PLC0415

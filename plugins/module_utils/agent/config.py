@@ -9,6 +9,7 @@ import os
 import pwd
 import re
 import stat
+import sys
 from collections.abc import Mapping
 from typing import Any, Optional
 
@@ -23,6 +24,14 @@ SECRET_OPTIONS = frozenset(
     | {"service_account_key", "access_token", "account_key", "sas_token", "age_identity"}
 )
 """Options of logins, snapshot stores and seals that are treated as secrets in every section."""
+
+
+def enable_site_packages() -> None:
+    """Make hvac importable. The agent starts without site-packages to make detection faster."""
+    if sys.flags.no_site:
+        import site  # noqa: PLC0415
+
+        site.main()
 
 
 def read_config(path: str, environ: Mapping[str, str], problems: Optional[list[str]] = None) -> dict[str, Any]:

@@ -6,18 +6,16 @@
 from __future__ import annotations
 
 import json
-import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
 from ..base.text import escape_line
-from .config import read_config
+from .config import enable_site_packages, read_config
 
 if TYPE_CHECKING:
     import argparse
 
-if TYPE_CHECKING:
     from ..offline.restore_test import Report
 
 CONFIG = "/etc/custodes/restore-test.json"
@@ -45,11 +43,7 @@ class RestoreTest:
     @staticmethod
     def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
-        if sys.flags.no_site:
-            # The agent starts without site-packages to make detection faster. This command needs hvac.
-            import site  # noqa: PLC0415
-
-            site.main()
+        enable_site_packages()
         from ..offline import restore_test  # noqa: PLC0415
 
         config = read_config(options.config, environ)

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Optional, TextIO
 from ..base.errors import ConfigError, CustodesError
 from ..base.renamed import RESULTS, with_earlier_keys
 from ..base.text import escape_line
-from .config import read_config, switch_to_directory_owner
+from .config import enable_site_packages, read_config, switch_to_directory_owner
 
 if TYPE_CHECKING:
     import argparse
@@ -58,11 +58,7 @@ class Snapshot:
     @staticmethod
     def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
-        if sys.flags.no_site:
-            # The agent starts without site-packages to make detection faster. This command needs those packages.
-            import site  # noqa: PLC0415
-
-            site.main()
+        enable_site_packages()
         # Each command imports its own dependencies: detection must run without hvac.
         if options.action:
             from . import snapshot_tools  # noqa: PLC0415

@@ -50,7 +50,7 @@ def find_risks(snapshot: ChosenSnapshot, hosts: Hosts, clocks: Mapping[str, int]
     manifest, passport = snapshot.get("manifest") or {}, get_passport(snapshot)
     dependencies, taken_at = known_dependencies(manifest), parse_time(snapshot.get("taken_at"))
     has_audit_salt = "audit" in (snapshot.get("key_counts") or manifest.get("key_counts") or {})
-    node_time = now + max(clocks.values(), default=0)
+    node_time, rekey = now + max(clocks.values(), default=0), snapshot.get("rekey")
     return [
         *_check_audit_devices(dependencies, has_audit_salt, hosts),
         *_check_plugins(passport, dependencies, hosts),
@@ -59,7 +59,7 @@ def find_risks(snapshot: ChosenSnapshot, hosts: Hosts, clocks: Mapping[str, int]
         *_check_leases(passport, dependencies["lease_expiry"], taken_at, node_time),
         *_check_static_roles(dependencies),
         *_check_access(passport, dependencies, node_time),
-        *([Risk("key_shares", rekey)] if (rekey := snapshot.get("rekey")) else []),
+        *([Risk("key_shares", rekey)] if rekey else []),
     ]
 
 

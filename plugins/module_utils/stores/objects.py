@@ -82,6 +82,7 @@ class ObjectStore(ABC):
         key, action = self._key(name), f"upload {name}"
         if self.exists(key, action):
             raise make_exists_error(f"{self.label}/{name}")
+        # pylint: disable-next=contextmanager-generator-missing-cleanup
         with self._enter(self.upload(key, is_manifest=False), action) as writer:
             yield SimpleNamespace(write=self.explain(action)(writer.write))
 
@@ -92,6 +93,7 @@ class ObjectStore(ABC):
                 yield from chunks
 
         action = f"read {name}"
+        # pylint: disable-next=contextmanager-generator-missing-cleanup
         with self._enter(self.download(self._key(name)), action) as chunks:
             yield read()
 

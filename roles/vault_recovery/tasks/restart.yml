@@ -38,7 +38,6 @@
   connection: ssh
   become: true
   # A wrong name must not fail the recovery. The next steps fail if a node does not return.
-  ignore_errors: "{{ __vault_recovery_restart_reason == __vault_recovery_name_reason }}"
   ignore_unreachable: "{{ __vault_recovery_restart_reason == __vault_recovery_name_reason }}"
   block:
     - name: Stop Vault on every node
@@ -48,6 +47,7 @@
       loop: "{{ __vault_recovery_node_hosts }}"
       changed_when: true
       register: __vault_recovery_stopped
+      ignore_errors: "{{ __vault_recovery_restart_reason == __vault_recovery_name_reason }}"
 
     - name: Start Vault on every node
       custodes.security_dr.hidden_command:
@@ -55,6 +55,8 @@
       delegate_to: "{{ item }}"
       loop: "{{ __vault_recovery_node_hosts }}"
       changed_when: true
+      register: __vault_recovery_started
+      ignore_errors: "{{ __vault_recovery_restart_reason == __vault_recovery_name_reason }}"
 
     - name: Restart the pods one at a time
       custodes.security_dr.vault_pods_restart:
