@@ -18,6 +18,7 @@ from typing import Any
 import hvac
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from lab.binaries import vault_binary
 from lab.hosts import Hosts, agent_venv, wheels
@@ -351,7 +352,10 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     host_agent = base64.b64decode(site.run("base64", "/usr/local/bin/custodes"))
     # The agent on the host also has bytecode and the other commands.
     sources = members(members(agent)["custodes.zip"])
-    assert {name for name, _code in sources.items() - members(host_agent).items()} == {"custodes/agent/pod.py"}
+    on_host = {
+        name: zipapp._shorten_docstrings(code) for name, code in members(host_agent).items() if name.endswith(".py")
+    }
+    assert {name for name, _code in sources.items() - on_host.items()} == {"custodes/agent/pod.py"}
     pod = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     (container,) = pod["containers"]
     assert {mount["name"] for mount in container["volumeMounts"]} == {volume["name"] for volume in pod["volumes"]}

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import secrets
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -36,7 +37,8 @@ def other(lab: Lab) -> Iterator[VaultCluster]:
 
 
 def _run_cluster(lab: Lab, name: str) -> Iterator[VaultCluster]:
-    cluster = lab.cluster(name, nodes=1, awskms=False)
+    # Another file uses these fixtures too, and the name is a directory in the shared lab.
+    cluster = lab.cluster(f"{name}-{secrets.token_hex(4)}", nodes=1, awskms=False)
     cluster.initialize(wait_voters=False)
     cluster.client().sys.enable_secrets_engine("kv", path="kv1", options={"version": "1"})
     yield cluster

@@ -176,7 +176,7 @@ def earlier_names() -> str:
         "metric": renamed.METRICS,
         "evidence of a finding": renamed.EVIDENCE,
         "step detail in a recovery record": renamed.STEP_DETAILS,
-        **{f"output of `custodes {name} --json`": keys for name, keys in renamed.REPORTS.items()},
+        **{f"output of `custodes {name} --last --json`": keys for name, keys in renamed.REPORTS.items()},
         **{f"result of `{name}`": keys for name, keys in renamed.RESULTS.items()},
     }
     rows = [f"| {kind} | `{old}` | `{new}` |\n" for kind, names in kinds.items() for old, new in names.items()]
