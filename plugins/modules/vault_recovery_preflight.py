@@ -86,7 +86,9 @@ options:
     type: str
     default: token
   login_options:
-    description: Options of O(login_method), each mapped to V(true) if it is set and to V(false) if it is empty.
+    description:
+      - Options of O(login_method). The module checks the values and the files that they name, but does not log in.
+      - To check only the names, map each option to V(true) if it is set and to V(false) if it is empty.
     type: dict
     default: {}
   allow_other_product:
@@ -228,6 +230,9 @@ def main() -> None:
         login=False,
     )
 
+    # No result quotes the login. If it stayed in the parameters, a password such as "vault" would be masked in paths.
+    login_options = module.params.pop("login_options")
+
     def action() -> dict[str, object]:
         options = module.params
         clients = [VaultClient(module.connection(url)) for url in options["nodes"]]
@@ -240,7 +245,8 @@ def main() -> None:
             options["settle_timeout"],
             writes=not module.check_mode,
             origin=_origin(options),
-            **{name: options[name] for name in (*FLAGS, "login_method", "login_options")},
+            login_options=login_options,
+            **{name: options[name] for name in (*FLAGS, "login_method")},
         )
 
     module.run(action)

@@ -87,7 +87,7 @@ class PlanInputs:
     generate_root: bool | None = None
     generate_root_enabled: bool = False
     login_method: str = "token"
-    login_options: Mapping[str, bool] = field(default_factory=dict)
+    login_options: Mapping[str, Any] = field(default_factory=dict, repr=False)
     allow_other_product: bool = False
     recovered_cluster_id: str | None = None
 

@@ -6,11 +6,13 @@
 from __future__ import annotations
 
 import math
+import os
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple, Optional
+from typing import Any, NamedTuple, Optional
 
+from ..base.errors import VaultConfigError
 from ..snapshot.manifest import Manifest, known_product
-from ..vault.auth import METHODS
+from ..vault.auth import METHODS, check_offline
 from ..vault.health import NodeState
 from ..vault.products import COMPATIBLE_PRODUCTS, OPENBAO, VAULT, parse_version
 
@@ -144,12 +146,12 @@ def check_space(free_bytes: Mapping[str, int], state_size: Optional[int]) -> Che
     return Check(name, problems, detail=f"{needed_mib} MiB needed")
 
 
-def login_problems(method: str, options: Mapping[str, bool]) -> list[str]:
+def login_problems(method: str, options: Mapping[str, Any]) -> list[str]:
     """Return the errors in vault_recovery_auth. The login itself is possible only after the restore.
 
     Args:
         method: value of ``auth_method``.
-        options: whether each option has a value, by name. Empty if there is no login.
+        options: value of each option, or only whether it has a value. Empty if there is no login.
     """
     if not options:
         return []
@@ -157,9 +159,25 @@ def login_problems(method: str, options: Mapping[str, bool]) -> list[str]:
         return [f"vault_recovery_auth has no value for {', '.join(empty)}. Set a value, or remove the option."]
     if method == "token":
         if options.keys() & {"auth_method", "token", "token_path", "token_file"}:
-            return []
+            return _value_problems(method, options)
         return [f"vault_recovery_auth has neither a token nor an auth_method. Add one of: {', '.join(METHODS)}."]
     if method not in METHODS:
         return [f"vault_recovery_auth has the unknown auth_method '{method}'. Use one of: token, {', '.join(METHODS)}."]
     missing = [name for name in METHODS[method][0] if name not in options]
-    return [f"vault_recovery_auth with auth_method {method} needs {' and '.join(missing)}."] if missing else []
+    if missing:
+        return [f"vault_recovery_auth with auth_method {method} needs {' and '.join(missing)}."]
+    return _value_problems(method, options)
+
+
+def _value_problems(method: str, options: Mapping[str, Any]) -> list[str]:
+    if all(isinstance(value, bool) for value in options.values()):
+        return []
+    values = {name: str(value) for name, value in options.items() if value}
+    if "token_path" in values:
+        # Ansible does the same for the option of the modules that log in.
+        values["token_path"] = os.path.expanduser(os.path.expandvars(values["token_path"]))
+    try:
+        check_offline({**values, "auth_method": method}, os.environ)
+    except VaultConfigError as error:
+        return [f"Cannot use vault_recovery_auth: {error} Correct the login and run the playbook again."]
+    return []

@@ -13,7 +13,7 @@ from ..base.errors import VaultApiError, VaultAuthError, VaultConfigError, Vault
 from ..base.files import explain, read_secret
 from ..base.input_files import open_input
 from ..base.redaction import Redactor
-from .client import VaultClient, encode_path
+from .client import VaultClient, check_token, encode_path
 from .products import read_variable
 
 KUBERNETES_JWT = "/var/run/secrets/kubernetes.io/serviceaccount/token"
@@ -32,9 +32,13 @@ def _login_approle(client: VaultClient, options: Options) -> None:
     )
 
 
-def _login_kubernetes(client: VaultClient, options: Options) -> None:
+def _find_kubernetes_jwt(options: Options) -> str:
     label = "the service account token of this pod (or set the jwt option)"
-    jwt = options.get("jwt") or _read_secret(KUBERNETES_JWT, label)
+    return options.get("jwt") or _read_secret(KUBERNETES_JWT, label)
+
+
+def _login_kubernetes(client: VaultClient, options: Options) -> None:
+    jwt = _find_kubernetes_jwt(options)
     client.hvac.auth.kubernetes.login(role=options["role_id"], jwt=jwt, **_get_mount_args(options))
 
 
@@ -167,6 +171,23 @@ def validate(options: Options, environment: Mapping[str, str], required: bool = 
     missing = [name for name in METHODS[method][0] if not options.get(name)]
     if missing:
         raise VaultConfigError(f"auth_method {method} needs {' and '.join(missing)}.")
+
+
+_SINGLE_LINE = ("mount_point", "namespace", "username", "region", "aws_access_key", "aws_iam_server_id")
+"""Options that become part of a URL or a header. The server itself trims an AppRole's role ID and secret ID."""
+
+
+def check_offline(options: Options, environment: Mapping[str, str]) -> None:
+    """Raise VaultConfigError if no server can accept this login. Reads the login's files, and sends no request."""
+    validate(options, environment)
+    method = options.get("auth_method") or "token"
+    if method == "token":
+        check_token(find_token(options, environment))
+    if method == "kubernetes":
+        _find_kubernetes_jwt(options)
+    for name in _SINGLE_LINE if method == "approle" else (*_SINGLE_LINE, "role_id"):
+        if not str(options.get(name) or "").isprintable():
+            raise VaultConfigError(f"The option {name} contains a line break or another control character.")
 
 
 def _log_in(client: VaultClient, method: str, options: Options) -> None:

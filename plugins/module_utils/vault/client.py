@@ -108,6 +108,14 @@ def encode_path(path: str) -> str:
     )
 
 
+def check_token(token: Optional[str]) -> None:
+    """Raise VaultConfigError if the text cannot be a Vault token."""
+    if token and not (token.isascii() and token.isprintable() and " " not in token):
+        raise VaultConfigError(
+            "The token contains a space, a line break or another character that is not valid in a Vault token."
+        )
+
+
 class _Transport(JSONAdapter):  # type: ignore[misc]
     """hvac's adapter with custom rules for retries, redirects and errors.
 
@@ -245,10 +253,7 @@ class VaultClient:
     @token.setter
     def token(self, value: Optional[str]) -> None:
         # Validate the token here. Otherwise `requests` would reject the header with an error that contains the token.
-        if value and not (value.isascii() and value.isprintable() and " " not in value):
-            raise VaultConfigError(
-                "The token contains a space, a line break or another character that is not valid in a Vault token."
-            )
+        check_token(value)
         self._transport.token = value
 
     @property

@@ -16,7 +16,7 @@
     replace_with_key_shares: "{{ vault_recovery_target_token | length == 0 }}"
     generate_root_enabled: "{{ vault_recovery_generate_root_enabled }}"
     login_method: "{{ vault_recovery_auth.auth_method | default('token', true) }}"
-    login_options: "{{ dict(vault_recovery_auth | zip(vault_recovery_auth.values() | map('ternary', true, false))) }}"
+    login_options: "{{ vault_recovery_auth }}"
     allow_other_product: "{{ vault_recovery_allow_other_product }}"
     hosts: "{{ __vault_recovery_locks | map(attribute='item') | list }}"
     free_bytes: "{{ __vault_recovery_locks | map(attribute='free_bytes', default=-1) | list }}"
