@@ -61,6 +61,8 @@
         ca_cert: "{{ vault_recovery_ca_cert | default('') | custodes.security_dr.controller_path | default(omit, true) }}"
         tls_server_name: "{{ __vault_recovery_connection.tls_server_name }}"
         resolve: "{{ __vault_recovery_connection.resolve }}"
+        cert_auth_public_key: "{{ vault_recovery_auth.cert_auth_public_key | default(omit, true) }}"
+        cert_auth_private_key: "{{ vault_recovery_auth.cert_auth_private_key | default(omit, true) }}"
         kubernetes: "{{ __vault_recovery_connection.kubernetes }}"
         namespace: ""
         key_shares: "{{ vault_recovery_key_shares | default(__vault_login_prompt.user_input | default('') | split, true) }}"

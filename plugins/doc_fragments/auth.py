@@ -57,14 +57,6 @@ options:
       - JSON Web Token for O(auth_method=jwt).
       - If O(auth_method=kubernetes), this token is used instead of the pod's service account token.
     type: str
-  cert_auth_public_key:
-    description:
-      - Client certificate for V(cert), as a PEM file.
-    type: path
-  cert_auth_private_key:
-    description:
-      - Private key of the client certificate, as a PEM file.
-    type: path
   aws_profile:
     description:
       - AWS profile for V(aws_iam), if O(aws_access_key) is not set.

@@ -64,6 +64,15 @@ options:
         leader advertises an address that is not in its certificate, such as the IP address of a pod.
       - If not set, the module tries E(BAO_TLS_SERVER_NAME), then E(VAULT_TLS_SERVER_NAME).
     type: str
+  cert_auth_public_key:
+    description:
+      - Client certificate, as a PEM file. The module sends it on every connection.
+      - Set it for a listener that requires client certificates, and for the C(cert) auth method.
+    type: path
+  cert_auth_private_key:
+    description:
+      - Private key of the client certificate, as a PEM file.
+    type: path
   resolve:
     description:
       - Dictionary that maps the C(HOST:PORT) of a node's address to the C(HOST:PORT) to connect to, like

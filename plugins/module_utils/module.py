@@ -49,6 +49,8 @@ CONNECTION_SPEC: dict[str, dict[str, Any]] = {
     "retries": {"type": "int", "default": 2},
     "proxies": {"type": "dict", "no_log": True},
     "tls_server_name": {"type": "str", "fallback": (env_fallback, variable_names("TLS_SERVER_NAME"))},
+    "cert_auth_public_key": {"type": "path", "no_log": False},
+    "cert_auth_private_key": {"type": "path", "no_log": False},
     "resolve": {"type": "dict"},
     "kubernetes": PODS_SPEC,
 }
@@ -65,8 +67,6 @@ AUTH_SPEC: dict[str, dict[str, Any]] = {
     "username": {"type": "str"},
     "password": {"type": "str", "no_log": True},
     "jwt": {"type": "str", "no_log": True},
-    "cert_auth_public_key": {"type": "path", "no_log": False},
-    "cert_auth_private_key": {"type": "path", "no_log": False},
     "aws_profile": {"type": "str"},
     "aws_access_key": {"type": "str", "no_log": False},
     "aws_secret_key": {"type": "str", "no_log": True},

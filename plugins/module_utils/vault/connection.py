@@ -28,7 +28,7 @@ class Connection:
         connect_timeout: connection timeout in seconds.
         retries: number of retries of a request that is safe to repeat.
         proxies: proxies in the format of `requests`. None uses the proxy environment variables.
-        client_cert: certificate and key file for the cert auth method.
+        client_cert: certificate and key file, for the cert auth method or a listener that requires them.
         tls_server_name: name that the certificate must have, instead of the host of the URL.
         resolve: ``HOST:PORT`` to connect to, by the ``HOST:PORT`` of a URL.
         kubernetes: ``namespace``, ``statefulset``, ``kubeconfig`` and ``context`` of the pods to connect to.

@@ -48,6 +48,7 @@ NO_BACKEND = "backend is nil"
 """Part of the error for a mount whose plugin could not be started."""
 
 _MAX_ERROR_LENGTH = 65536
+_CLIENT_CERTIFICATE_ALERT = r"_ALERT_(?:CERTIFICATE_|BAD_CERTIFICATE|UNSUPPORTED_CERTIFICATE|UNKNOWN_CA)"
 _CREDENTIALS = re.compile(r"(?:(?<=://)|^(?!\w+://)).*@", re.DOTALL)
 
 Timeout = Union[float, tuple[float, float]]
@@ -131,8 +132,16 @@ def from_exception(
                 f"{label}: the server{' or the proxy' if proxied else ''} does not use TLS on this port. Correct the "
                 "port, or use http:// if you do not want TLS."
             ), True
+        if re.search(_CLIENT_CERTIFICATE_ALERT, texts):
+            return VaultConfigError(
+                f"{label}: the server requires a client certificate, and got none that it accepts "
+                f"({_get_root_cause(causes)}). Set cert_auth_public_key and cert_auth_private_key (in a playbook: in "
+                "vault_recovery_auth or vault_snapshot_auth) to a valid certificate from the listener's client CA."
+            ), True
+        # With TLS 1.3, a server that refuses the client certificate can close the connection before its alert is read.
+        hint = " If the listener requires client certificates, check yours." if "EOF occurred" in texts else ""
         # The request may have reached the server: a TLS failure after sending looks the same as a failed handshake.
-        return VaultUnreachableError(f"{label}: the TLS connection failed ({_get_root_cause(causes)})."), False
+        return VaultUnreachableError(f"{label}: the TLS connection failed ({_get_root_cause(causes)}).{hint}"), False
     invalid_url = (exceptions.InvalidURL, exceptions.MissingSchema, exceptions.InvalidSchema)
     if isinstance(error, (*invalid_url, urllib3_exceptions.LocationValueError)):
         if proxied:

@@ -24,7 +24,7 @@
     lost: "{{ vault_quorum_lost }}"
     earlier_plan: "{{ __vault_quorum_run.journal.quorum | default(omit) }}"
     survivors_served: "{{ __vault_quorum_run.journal.survivors_served | default(false) }}"
-    verify_with_key_shares: "{{ vault_recovery_auth | default({}) | length == 0 }}"
+    verify_with_key_shares: "{{ __vault_recovery_auth | length == 0 }}"
     generate_root_enabled: "{{ vault_recovery_generate_root_enabled | default(false) }}"
     timeout: 10
     retries: 1
@@ -55,7 +55,7 @@
   when:
     - __vault_quorum_plan.action != 'nothing' and not ansible_check_mode
     - vault_recovery_key_shares | default([]) | length == 0
-    - __vault_quorum_plan.seal_type == 'shamir' or vault_recovery_auth | default({}) | length == 0
+    - __vault_quorum_plan.seal_type == 'shamir' or __vault_recovery_auth | length == 0
 
 - name: Fail if the required key shares are missing
   ansible.builtin.fail:
@@ -74,7 +74,7 @@
       {{ __vault_quorum_plan.key_threshold }}. Nothing was changed.
   when:
     - __vault_quorum_plan.action != 'nothing' and not ansible_check_mode
-    - __vault_quorum_plan.seal_type == 'shamir' or vault_recovery_auth | default({}) | length == 0
+    - __vault_quorum_plan.seal_type == 'shamir' or __vault_recovery_auth | length == 0
     - __vault_quorum_key_shares | unique(case_sensitive=true) | length < __vault_quorum_plan.key_threshold
 
 # The next steps stop Vault on the survivors. The plan is saved first, so that a later run does not mistake the stopped survivors for lost nodes.

@@ -8,7 +8,7 @@
   no_log: true
   register: __vault_recovery_identity_root
   failed_when: false
-  when: vault_recovery_auth | length == 0 and __vault_recovery_key_shares | length > 0
+  when: __vault_recovery_auth | length == 0 and __vault_recovery_key_shares | length > 0
 
 - name: Check whether the cluster has the data of the snapshot
   custodes.security_dr.vault_recovery_identity_info:
@@ -16,11 +16,11 @@
     path: "{{ __vault_recovery_chosen_snapshot.path }}"
   module_defaults:
     group/custodes.security_dr.vault: >-
-      {{ __vault_recovery_connection | combine({'namespace': vault_recovery_namespace if vault_recovery_auth else ''},
-      vault_recovery_auth or {'token': __vault_recovery_identity_root.token | default(omit)}) }}
+      {{ __vault_recovery_connection | combine({'namespace': vault_recovery_namespace if __vault_recovery_auth else ''},
+      __vault_recovery_auth or {'token': __vault_recovery_identity_root.token | default(omit)}) }}
   register: __vault_recovery_identity
   failed_when: false
-  when: vault_recovery_auth | length > 0 or __vault_recovery_identity_root.token is defined
+  when: __vault_recovery_auth | length > 0 or __vault_recovery_identity_root.token is defined
 
 - name: Record the ID of the restored cluster
   custodes.security_dr.vault_recovery_record:

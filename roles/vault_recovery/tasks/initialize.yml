@@ -67,7 +67,7 @@
   no_log: true
   register: __vault_recovery_root_check
   failed_when: false
-  when: vault_recovery_auth | length == 0
+  when: __vault_recovery_auth | length == 0
 
 # no_log hides the error of the previous task, so this task reports the error.
 - name: Fail if Vault cannot generate a root token from key shares

@@ -8,14 +8,14 @@
   no_log: true
   register: __vault_recovery_root
   failed_when: false
-  when: vault_recovery_auth | length == 0
+  when: __vault_recovery_auth | length == 0
 
 # no_log hides the error of the previous task, so this task reports the error.
 - name: Fail if the root token for reading the canaries was not generated
   ansible.builtin.fail:
     msg: "{{ __vault_recovery_root.msg }}"
   when:
-    - vault_recovery_auth | length == 0
+    - __vault_recovery_auth | length == 0
     - __vault_recovery_root.token is not defined
 
 - name: Verify the restored cluster
@@ -23,9 +23,9 @@
     group/custodes.security_dr.vault: "{{ __vault_recovery_options | combine(__vault_recovery_login) }}"
   vars:
     # vault_recovery_auth can specify another namespace for the login.
-    __vault_recovery_options: "{{ __vault_recovery_connection | combine({'namespace': vault_recovery_namespace if vault_recovery_auth else ''}) }}"
+    __vault_recovery_options: "{{ __vault_recovery_connection | combine({'namespace': vault_recovery_namespace if __vault_recovery_auth else ''}) }}"
     __vault_recovery_login: >-
-      {{ vault_recovery_auth | default({'token': __vault_recovery_root.token | default(omit)}, true) }}
+      {{ __vault_recovery_auth | default({'token': __vault_recovery_root.token | default(omit)}, true) }}
     # On a node that missed the restored keys, every read fails (OpenBao), or every login fails with a specific error
     # (Vault). A restart repairs such a node. Wrong credentials (VaultAuthError) do not count, because a restart does not fix them.
     __vault_recovery_read_failed: >-
@@ -156,7 +156,7 @@
         wait_for: redundant
         # A token from a child namespace can never read the autopilot state, and waiting does not repair a failed promotion.
         wait_timeout: >-
-          {{ 0 if (__vault_recovery_options | combine(vault_recovery_auth)).namespace or __vault_recovery_promotion.msg is defined
+          {{ 0 if (__vault_recovery_options | combine(__vault_recovery_auth)).namespace or __vault_recovery_promotion.msg is defined
           else vault_recovery_redundancy_timeout }}
       register: __vault_recovery_redundant
       # The secrets are already readable, so a timeout is only a warning in the record. A node without the restored keys

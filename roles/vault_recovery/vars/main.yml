@@ -4,6 +4,8 @@ __vault_recovery_nodes: "{{ vault_recovery_nodes | map('regex_replace', '/+$', '
 __vault_recovery_auth_options:
   [auth_method, mount_point, token, token_path, token_file, role_id, secret_id, username, password, jwt, cert_auth_public_key,
    cert_auth_private_key, aws_profile, aws_access_key, aws_secret_key, aws_security_token, aws_iam_server_id, region, namespace]
+# The login. A client certificate without an auth method only opens the connection.
+__vault_recovery_auth: "{{ {} if vault_recovery_auth | sort == ['cert_auth_private_key', 'cert_auth_public_key'] else vault_recovery_auth }}"
 __vault_recovery_hosts: "{{ groups['vault'] | default([]) if not __vault_recovery_pod_urls else [] }}"
 # Only the task file find_pods.yml turns vault_recovery_kubernetes into these variables. A drill does not run it, so a drill never touches the pods.
 __vault_recovery_statefulset: "{{ hostvars['localhost'].__vault_recovery_pods.kubernetes | default({}) }}"
@@ -12,6 +14,8 @@ __vault_recovery_connection:
   ca_cert: "{{ __vault_recovery_ca_cert | default(omit, true) }}"
   tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) if not __vault_recovery_is_drill else omit }}"
   resolve: "{{ vault_recovery_resolve | default(omit, true) if not __vault_recovery_is_drill else omit }}"
+  cert_auth_public_key: "{{ vault_recovery_auth.cert_auth_public_key | default(omit, true) }}"
+  cert_auth_private_key: "{{ vault_recovery_auth.cert_auth_private_key | default(omit, true) }}"
   kubernetes: "{{ __vault_recovery_statefulset | default(omit, true) }}"
   # Vault accepts most operations of a recovery only in the root namespace. The empty value overrides VAULT_NAMESPACE.
   namespace: ""

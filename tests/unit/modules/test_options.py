@@ -127,4 +127,4 @@ def test_trust_store_does_not_import_the_vault_client() -> None:
 
 def test_recovery_accepts_all_login_options() -> None:
     names = load(ROOT / "roles" / "vault_recovery" / "vars" / "main.yml")["__vault_recovery_auth_options"]
-    assert sorted(names) == sorted([*glue.AUTH_SPEC, "namespace"])
+    assert sorted(names) == sorted([*glue.AUTH_SPEC, "namespace", "cert_auth_public_key", "cert_auth_private_key"])
