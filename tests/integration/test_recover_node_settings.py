@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
 from lab.playbook import FORKED_MODULES, make_origin
-from lab.processes import wait_for
+from lab.processes import free_port, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -56,3 +56,23 @@ def test_listener_that_requires_client_certificates(lab, origin, tmp_path):
     client.token = origin.root_token
     assert client.request("GET", origin.seed.canary_v1)["data"] == origin.seed.value
     target.stop()
+
+
+def test_stop_command_that_cannot_work_is_found_before_the_restore(lab, tmp_path):
+    origin = make_origin(lab, "unit", nodes=1, database=False)
+    origin.cluster.wipe_and_start()
+    playbook = recovery(lab, origin, origin.cluster, tmp_path)
+    # A node that is left out joins later, which requires a restart on every product.
+    groups = json.loads(playbook.inventory.read_text())
+    groups["vault"]["hosts"]["later"] = {"vault_api_addr": f"https://127.0.0.1:{free_port()}"}
+    playbook.inventory.write_text(json.dumps(groups))
+    playbook.variables["vault_recovery_nodes"] = origin.cluster.addresses
+
+    refused = playbook.run(vault_recovery_stop_command="systemctl stop custodes-no-such-unit")
+    assert "vault_recovery_stop_command" in refused.record["problem"]
+    assert origin.cluster.nodes[0].health() == 501
+
+    checked = playbook.run("--check", vault_recovery_stop_command=f"touch {tmp_path}/stopped")
+    assert checked.rc == 0, checked.output
+    assert not (tmp_path / "stopped").exists()
+    origin.cluster.stop()

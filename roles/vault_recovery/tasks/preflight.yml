@@ -17,6 +17,13 @@
   ansible.builtin.debug:
     msg: "{{ __vault_recovery_plan.summary }}"
 
+- name: Check that the playbook can restart the nodes if the restore will require it
+  ansible.builtin.include_tasks: check_restart.yml
+  when:
+    - __vault_recovery_plan.action in ['initialize', 'continue', 'replace']
+    - __vault_recovery_plan.standby_reads or __vault_recovery_has_late_joiners
+    - __vault_recovery_node_hosts | length == __vault_recovery_nodes | length
+
 - name: Record the preflight checks
   custodes.security_dr.vault_recovery_record:
     state: step
