@@ -70,6 +70,7 @@ options:
       - Addresses of all cluster nodes. The module sends the snapshot only to an address in this list, and ignores the
         leader address that a node reports. Before the restore, it waits until the number of Raft peers matches this
         list. After the restore, it waits until each node serves the restored data.
+      - If O(cluster_id) is set, the module joins listed nodes that stay uninitialized to that cluster.
     type: list
     elements: str
     default: []
@@ -169,6 +170,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.verified_upload import before_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for, wait_for_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.join import join_empty_nodes
 
 
 def main() -> None:
@@ -207,11 +210,21 @@ def main() -> None:
     module.run(action)
 
 
+def _gather_peers(client: VaultClient, nodes: list[VaultClient], cluster_id: str | None, timeout: float) -> None:
+    # Nodes may join only the cluster that the caller has identified.
+    is_target = len(nodes) > 1 and cluster_id and read_health(client).cluster_id == cluster_id
+    problems = join_empty_nodes(client, nodes, timeout) if is_target else []
+    try:
+        wait_for_peers(client, len(nodes), timeout)
+    except VaultUnreachableError as error:
+        raise VaultUnreachableError(" ".join([str(error), *problems])) from error
+
+
 def _restore(module: SecurityDrModule, client: VaultClient, nodes: list[VaultClient], path: Path) -> dict[str, object]:
     options = module.params
     timeout, timestamps = options["nodes_timeout"], [time.monotonic()]
     with before_upload():
-        wait_for_peers(client, len(nodes), timeout)
+        _gather_peers(client, nodes, options["cluster_id"], timeout)
     timestamps.append(time.monotonic())
     result = restore(
         client,

@@ -47,6 +47,11 @@ options:
       - Seconds to wait for an uninitialized node to join its cluster.
     type: float
     default: 0.0
+  leader_url:
+    description:
+      - Address of the cluster's leader. If set, the module joins a node that stays uninitialized to that leader.
+    type: str
+    version_added: 1.1.0
 """
 
 EXAMPLES = r"""
@@ -88,6 +93,7 @@ migration:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.join import join_empty_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import (
     seal_status,
     unseal,
@@ -103,6 +109,7 @@ def main() -> None:
             "migrate": {"type": "bool", "default": False},
             "reset": {"type": "bool", "default": False},
             "wait_timeout": {"type": "float", "default": 0.0},
+            "leader_url": {"type": "str"},
         },
         login=False,
     )
@@ -112,6 +119,11 @@ def main() -> None:
         client = VaultClient(module.connection())
         before = after = seal_status(client)
         if before.get("sealed") and not module.check_mode:
+            if options["leader_url"]:
+                for problem in join_empty_nodes(
+                    client.for_node(options["leader_url"]), [client], options["wait_timeout"]
+                ):
+                    module.warn(problem)
             wait_initialized(client, options["wait_timeout"])
             after = unseal(client, options["key_shares"], options["migrate"], options["reset"])
         return {

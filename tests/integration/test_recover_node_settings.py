@@ -76,3 +76,23 @@ def test_stop_command_that_cannot_work_is_found_before_the_restore(lab, tmp_path
     assert checked.rc == 0, checked.output
     assert not (tmp_path / "stopped").exists()
     origin.cluster.stop()
+
+
+@pytest.mark.parametrize("auto_unseal", [False, True])
+def test_nodes_without_retry_join_are_joined(lab, origin, tmp_path, auto_unseal):
+    if auto_unseal:
+        origin = make_origin(lab, "unjoined-source", nodes=1, database=False)
+        origin.cluster.destroy()
+    target = lab.cluster(f"unjoined-{auto_unseal}", nodes=2, awskms=auto_unseal, start=False)
+    for node in target.nodes:
+        config = json.loads(node.config_file.read_text())
+        del config["storage"]["raft"]["retry_join"]
+        node.config_file.write_text(json.dumps(config))
+    target.start()
+
+    finished = recovery(lab, origin, target, tmp_path).run(vault_recovery_wait_timeout=40)
+
+    assert finished.rc == 0, finished.record["problem"]
+    for node in target.nodes:
+        assert target.client(node, origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value
+    target.stop()

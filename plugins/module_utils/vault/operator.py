@@ -127,8 +127,9 @@ def unseal(
         return status
     if not status.get("initialized"):
         raise VaultApiError(
-            f"{client.connection.url} is not initialized, so it cannot be unsealed. Initialize the cluster, or wait "
-            "until this node has joined it.",
+            f"{client.connection.url} is not initialized, so it cannot be unsealed. If its cluster exists, do not "
+            "initialize this node, because that creates a second cluster. Check retry_join in the node's configuration "
+            "and read its log, or run 'vault operator raft join' on it.",
             501,
         )
     if reset and status.get("progress"):

@@ -4,6 +4,7 @@
     url: "{{ item }}"
     key_shares: "{{ __vault_recovery_key_shares }}"
     reset: true
+    leader_url: "{{ __vault_recovery_nodes | first if item != __vault_recovery_nodes | first else omit }}"
     wait_timeout: "{{ vault_recovery_wait_timeout }}"
   loop: "{{ __vault_recovery_nodes }}"
   register: __vault_recovery_unsealed

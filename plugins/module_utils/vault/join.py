@@ -1,0 +1,65 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Join empty nodes to a cluster. Source: Vault's API documentation of sys/storage/raft/join."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from ..base.errors import VaultError
+from ..base.files import read_regular
+from ..base.untrusted import MAX_BYTES
+from .client import VaultClient
+from .operator import is_initialized
+
+RETRY_JOIN_SECONDS = 15.0
+"""Seconds that a node has to join through its own retry_join, which tries every two seconds."""
+
+
+def join_empty_nodes(
+    leader: VaultClient,
+    nodes: Sequence[VaultClient],
+    timeout: float,
+    sleep: Callable[[float], None] = time.sleep,
+    monotonic: Callable[[], float] = time.monotonic,
+) -> list[str]:
+    """Send a join request to each node that does not join the leader's cluster within half of `timeout` seconds.
+
+    The wait lasts at most RETRY_JOIN_SECONDS. A node's own retry_join comes first, because it may have settings that
+    the request lacks, such as a client certificate.
+
+    Returns:
+        One sentence for each failed request. That node may still join through retry_join.
+    """
+    deadline = monotonic() + min(RETRY_JOIN_SECONDS, timeout / 2)
+    while (nodes := [node for node in nodes if _is_empty(node)]) and monotonic() < deadline:
+        sleep(0.1)
+    problems = []
+    for node in nodes:
+        try:
+            node.request("POST", "sys/storage/raft/join", json=_describe_leader(leader))
+        except (VaultError, OSError) as error:
+            problems.append(f"Cannot join {node.connection.url} through the API: {str(error).rstrip('.')}.")
+    return problems
+
+
+def _is_empty(node: VaultClient) -> bool:
+    with suppress(VaultError):
+        return not is_initialized(node)
+    return False
+
+
+def _describe_leader(leader: VaultClient) -> dict[str, str]:
+    connection = leader.connection
+    # The nodes may not reach the leader at the address that the controller uses.
+    own = leader.request("GET", "sys/leader")
+    body = {"leader_api_addr": str((own.get("is_self") and own.get("leader_address")) or connection.url)}
+    if connection.ca_cert and Path(connection.ca_cert).is_file():
+        body["leader_ca_cert"] = read_regular(Path(connection.ca_cert).resolve(), MAX_BYTES).decode("ascii", "ignore")
+    if connection.tls_server_name:
+        body["leader_tls_servername"] = connection.tls_server_name
+    return body
