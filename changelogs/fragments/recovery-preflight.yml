@@ -6,3 +6,4 @@ bugfixes:
   - recover_vault - if the nodes must restart after the restore, refuse a missing systemd unit or missing root access before a node is changed.
   - recover_vault - join nodes that have no ``retry_join`` through the API. ``vault_unseal`` has the option ``leader_url`` for this, and
     does not advise you to initialize a node that has not joined.
+  - recover_vault - if a restored node leaves its cluster (status 530), name a running source cluster as the cause.

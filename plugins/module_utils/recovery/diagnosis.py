@@ -12,6 +12,7 @@ from typing import Any
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import known_dependencies
 from ..vault.server_log import ADVICE
+from .origin import REMOVED_BY_ORIGIN
 from .report import RUNBOOK
 from .risks import audit_target, describe_time, explain_key_shares
 
@@ -31,6 +32,8 @@ def explain_failure(problem: str, snapshot: ChosenSnapshot | None, logs: Sequenc
         snapshot: the snapshot that was sent to the cluster, or None.
         logs: results of vault_server_log_info, each with its host in ``item``. Empty if the cluster serves requests.
     """
+    if snapshot and "is removed from the cluster" in problem:
+        return f"{REMOVED_BY_ORIGIN} Symptom: {problem}"
     if snapshot and "refused key share" in problem:
         return f"{problem} {explain_key_shares(snapshot)} {RUNBOOK}"
     if snapshot and _REFUSED_LOGIN.search(problem):

@@ -22,6 +22,12 @@ MAX_RESPONSE_BYTES = 64 * 1024
 
 PASSED, FAILED, NOT_CHECKED = "passed", "failed", "not checked"
 
+REMOVED_BY_ORIGIN = (
+    "A restored node leaves its cluster (status 530) if the source cluster is still running and the node can reach it. "
+    "If the source cluster works, do not recover it. If you want a copy, block traffic from the new nodes to the "
+    "source cluster. Then stop Vault on every new node, move its data aside, start Vault, and run the playbook again."
+)
+
 _UNKNOWN = {"reachable": False, "cluster_id": None, "cluster_name": None, "sealed": None, "problem": None}
 
 

@@ -16,7 +16,7 @@ from ..vault import generate_root
 from ..vault.cluster_name import choose_name
 from ..vault.health import NodeState
 from ..vault.products import common_product, parse_version, serves_reads_on_standby
-from .origin import FAILED, NOT_CHECKED, PASSED
+from .origin import FAILED, NOT_CHECKED, PASSED, REMOVED_BY_ORIGIN
 from .requirements import check_seal, check_space, check_version, login_problems, seal_startup_advice
 
 INITIALIZE, CONTINUE, REPLACE, VERIFY, NOTHING = "initialize", "continue", "replace", "verify", "nothing"
@@ -170,6 +170,8 @@ def plan(inputs: PlanInputs) -> Plan:
         for node in nodes
         if node["removed_from_cluster"]
     ]
+    if removed and inputs.restore:
+        removed.append(REMOVED_BY_ORIGIN)
     check("every node responds", unreachable + removed, None, f"{len(nodes)} nodes")
     reachable = [node for node in nodes if node["reachable"]]
 

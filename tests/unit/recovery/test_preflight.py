@@ -455,3 +455,9 @@ def test_a_node_that_is_not_initialized_cannot_be_the_leader() -> None:
 
 def test_node_without_a_seal_status_stops_the_recovery() -> None:
     assert "Cannot read sys/seal-status" in " ".join(decide([fresh_node(seal=None)]).problems)
+
+
+@pytest.mark.parametrize("restore", [None, "begun", "done"])
+def test_removed_node_points_to_the_source_cluster_only_after_a_restore(restore):
+    problems = decide([fresh_node(), fresh_node(OTHER, removed_from_cluster=True)], restore=restore).problems
+    assert any("source cluster" in problem for problem in problems) == bool(restore)

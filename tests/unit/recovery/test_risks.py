@@ -34,6 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.serv
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_process import ServerProcess
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import DEPENDENCIES
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import SCHEMA
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import HEALTH_CODES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import (
     find_cause,
     hide_credentials,
@@ -216,3 +217,12 @@ def test_manifest_cannot_multiply_the_size_of_the_risks() -> None:
     mounts, plugins = [{"path": "p" * 500, "running_sha256": "a"}] * 256, [{"name": "a", "sha256": "a"}] * 256
     risks = find_risks(recorded(mounts=mounts, plugins=plugins), {"n1": {"plugins": ["missing"] * 256}}, {}, NOW)
     assert 50_000 < len(str(risks)) < 500_000
+
+
+@pytest.mark.parametrize("logs", [[], [{"item": "n1", "line": "transport shutdown"}]])
+def test_removed_node_after_a_restore_points_to_the_source_cluster(logs):
+    problem = f"The cluster is not serving after 15 s: https://n2:8200 is {HEALTH_CODES[530]}."
+    message = explain_failure(problem, KMS, logs)
+    assert "source cluster is still running" in message
+    assert problem in message
+    assert "still running" not in explain_failure(problem, None, logs)
