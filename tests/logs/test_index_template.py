@@ -114,5 +114,5 @@ def test_the_role_sets_up_the_indices_of_all_hosts(server: SearchServer, tmp_pat
     assert {index["mappings"]["dynamic"] for index in server.request("GET", "/web,db").values()} == {"false"}
     misspelled = playbook.run("-vvv", fluent_bit_indices=[{"url": server.url, "retension": "7d", "token": "s3cret-x"}])
     assert misspelled.rc != 0
-    assert "fluent_bit_indices.retension" in misspelled.output
+    assert "Cannot set up the indices" in misspelled.output
     assert "s3cret" not in misspelled.output

@@ -179,7 +179,7 @@ def test_lost_ca_is_rebuilt(site: AcmeSite) -> None:
         file = site.directory / "attempt/root.pem"
         site.inventory_roots.append({"name": "attempt", "content": file.read_text(), "state": "present"})
         wrong = site.run(RECOVER, ca_rotation_new="attempt", ca_rotation_new_file=str(file))
-        assert_refused(wrong, "/provisioners", "SSLError")
+        assert_refused(wrong, "/provisioners", "not issued by a trusted CA")
         assert site.issuers() == ["old intermediate"] * 2
 
         recovered = site.run(RECOVER)

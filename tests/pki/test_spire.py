@@ -27,7 +27,7 @@ from unit.modules.runner import Runner
 
 Capture = pytest.CaptureFixture[str]
 
-RECORDING = Path(__file__).parents[1] / "unit" / "ca" / "spire_answers.json"
+RECORDING = Path(__file__).parents[1] / "unit" / "pki" / "spire_answers.json"
 SHORT = {"agent_ttl": "60s", "default_x509_svid_ttl": "60s"}
 
 
