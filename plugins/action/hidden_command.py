@@ -32,6 +32,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {"failed": True, "msg": "Cannot run the command: it is empty."}
         if self._task.check_mode:
             return {"skipped": True, "msg": "The command does not run in check mode."}
+        return self.run_hidden(command)
+
+    def run_hidden(self, command: str) -> dict[str, Any]:
+        """Run a command on the host of the task, and return the result of the task."""
         # Each task runs in its own process, so this does not change the output of other tasks.
         display = self._display
         levels = display.verbosity, display.log_verbosity
