@@ -34,8 +34,6 @@ SECONDS_GOAL = 60.0
 RUNS, MAX_ROUNDS = 3, 8
 TIMEOUT = 300.0
 SCRIPT = Path(__file__).with_name("recover.sh")
-RESTART_MESSAGE = "Restarting Vault on every node."
-"""The message of the script when it restarts Vault."""
 
 
 def run_playbook(origin: Origin, directory: Path) -> tuple[Run, float, bool]:
@@ -74,8 +72,8 @@ def run_script(origin: Origin, directory: Path) -> Run:
         "ROLE_ID": origin.seed.recovery.role_id,
         "SECRET_ID_FILE": str(secret_id),
         "CANARIES": f"{origin.seed.canary} {origin.seed.canary_v1}",
-        "RESTART": "; ".join(origin.cluster.command(node, verb) for verb in ("stop", "start") for node in nodes),
-        "WORK": str(directory),
+        "STOP": "\n".join(origin.cluster.command(node, "stop") for node in nodes),
+        "START": "\n".join(origin.cluster.command(node, "start") for node in nodes),
     }
     return run(["bash", str(SCRIPT)], environment, name="the shell script recover.sh", timeout=TIMEOUT)
 
@@ -91,7 +89,7 @@ def reset_cluster(lab: Lab, origin: Origin, name: str) -> Path:
 def measure() -> Iterator[Row]:
     pairs: list[tuple[Run, Run]] = []
     totals: list[float] = []
-    restarts = {"recover-vault.yml": 0, "the script": 0}
+    restarts = {"recover-vault.yml": 0}
     with Lab() as lab:
         note(vault_version())
         origin = make_origin(lab, database=False, stabilization="10s")
@@ -101,8 +99,7 @@ def measure() -> Iterator[Row]:
             script_run = run_script(origin, reset_cluster(lab, origin, f"script-{number}"))
             totals.append(total)
             restarts["recover-vault.yml"] += not clean
-            restarts["the script"] += RESTART_MESSAGE in script_run.output
-            if clean and RESTART_MESSAGE not in script_run.output:
+            if clean:
                 pairs.append((playbook_run, script_run))
     for side, count in restarts.items():
         note(

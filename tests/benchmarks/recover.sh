@@ -3,37 +3,54 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# A typical recovery script with the vault CLI, for the comparison in recover.py. `vault` can be OpenBao's bao.
+# The baseline of recover.py: restore on one node with the vault CLI, which can be OpenBao's bao.
+# The nodes are running and empty, have retry_join, and unseal automatically with the key of the snapshot.
 #
-# NODES, CANARIES  lists, separated by spaces     SNAPSHOT  the file to restore     WORK  a private directory
+# NODES, CANARIES  lists, separated by spaces     SNAPSHOT  the file to restore
+# STOP, START  the commands that stop and start the server, one line per node
 # ROLE_ID, SECRET_ID_FILE  the AppRole that reads the canaries after the restore
-# RESTART  a command that stops Vault on all nodes, then starts it on all nodes
 set -euo pipefail
 
 read -ra addresses <<<"$NODES"
 read -ra paths <<<"$CANARIES"
-export VAULT_ADDR=${addresses[0]}
-umask 077
+mapfile -t stop <<<"$STOP"
+mapfile -t start <<<"$START"
+# The CLI would pause for more than a second between its own retries.
+export VAULT_ADDR=${addresses[0]} VAULT_MAX_RETRIES=0 VAULT_CLIENT_TIMEOUT=600
 
-# wait_until SECONDS WHAT COMMAND: retry the command every second. On timeout, print its last output.
+# wait_until WHAT COMMAND: retry the command. On timeout, print its last output.
 wait_until() {
-  local limit=$1 what=$2 last deadline=$((SECONDS + $1))
-  shift 2
+  local what=$1 last deadline=$((SECONDS + 300))
+  shift
   until last=$("$@" 2>&1); do
     if ((SECONDS >= deadline)); then
-      printf 'Timeout after %s s while waiting until %s. The last output was:\n%s\n' "$limit" "$what" "$last"
+      printf 'Timeout while waiting until %s. The last output was:\n%s\n' "$what" "$last"
       return 1
     fi
-    sleep 1
+    sleep 0.2
   done
 }
 
-joined() {
-  local peers
-  peers=$(vault operator raft list-peers) || return 1
-  echo "$peers"
-  [ "$(grep -cE 'leader|follower' <<<"$peers")" -eq ${#addresses[@]} ]
+# on_nodes FIRST FUNCTION: call the function in parallel for each node from this index on
+on_nodes() {
+  local node pid pids=()
+  for ((node = $1; node < ${#addresses[@]}; node++)); do
+    VAULT_ADDR=${addresses[node]} "$2" "$node" &
+    pids+=($!)
+  done
+  for pid in "${pids[@]}"; do
+    wait "$pid"
+  done
 }
+
+require_empty() {
+  local status=0
+  vault operator init -status || status=$?
+  [ "$status" -eq 2 ] || { echo "$VAULT_ADDR is not an empty node."; return 1; }
+}
+
+stop_node() { bash -c "${stop[$1]}"; }
+start_node() { bash -c "${start[$1]}"; }
 
 # A token that Vault issues while the node reloads its data can become invalid. Therefore, each try logs in again.
 read_canaries() {
@@ -45,30 +62,21 @@ read_canaries() {
   done
 }
 
-# read_everywhere SECONDS: read the canaries from every node, with this timeout for each
-read_everywhere() {
-  for VAULT_ADDR in "${addresses[@]}"; do
-    wait_until "$1" "the canaries are readable at $VAULT_ADDR" read_canaries || return 1
-  done
-}
+wait_for_canaries() { wait_until "$VAULT_ADDR returns the canaries" read_canaries; }
 
-# OpenBao has no `snapshot inspect`.
-mkdir "$WORK/snapshot"
-tar -xzf "$SNAPSHOT" -C "$WORK/snapshot"
-(cd "$WORK/snapshot" && sha256sum --quiet --check SHA256SUMS)
+on_nodes 0 require_empty
+on_nodes 1 stop_node
 
-vault operator init -format=json -recovery-shares=1 -recovery-threshold=1 >"$WORK/init.json"
-VAULT_TOKEN=$(sed -n 's/.*"root_token": "\(.*\)".*/\1/p' "$WORK/init.json")
+VAULT_TOKEN=$(vault operator init -format=json -recovery-shares=1 -recovery-threshold=1 | sed -n 's/.*"root_token": "\(.*\)".*/\1/p')
 export VAULT_TOKEN
+wait_until "$VAULT_ADDR is active" vault operator raft list-peers
 
-wait_until 120 "every node is a Raft peer" joined
-
-vault operator raft snapshot restore -force "$SNAPSHOT" >/dev/null
+# Without -force, the server verifies the sealed checksums. It applies the snapshot after it has answered.
+vault operator raft snapshot restore "$SNAPSHOT"
 unset VAULT_TOKEN
+wait_for_canaries
 
-# A race in Vault can make a node miss the key change during a restore. It returns "decryption failed" until restarted.
-if ! read_everywhere 20; then
-  echo "Restarting Vault on every node."
-  bash -c "$RESTART"
-  read_everywhere 120
-fi
+# The other nodes can join only after a restart of the restored node.
+stop_node 0
+on_nodes 0 start_node
+on_nodes 0 wait_for_canaries
