@@ -6,6 +6,8 @@
 from __future__ import annotations
 
 import os
+import sys
+import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -105,6 +107,21 @@ HTTP_SPEC: dict[str, dict[str, Any]] = {
 """Options of modules that query Prometheus, Alertmanager or its receivers, documented in doc_fragments/alerts.py."""
 
 
+class _TaskOptions(AnsibleModule):  # type: ignore[misc]
+    """Read the options into `params` exactly as the task set them, without defaults, fallbacks and conversions.
+
+    With an empty argument spec, AnsibleModule changes no option. It only reports them, and this class ignores that.
+    """
+
+    def __init__(self) -> None:
+        super().__init__(argument_spec={}, supports_check_mode=True)
+
+    def _ignore(self, *_args: Any, **_kwargs: Any) -> None:
+        pass
+
+    fail_json = log = warn = _ignore
+
+
 class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     """An AnsibleModule that can connect to Vault, and that hides the secrets inside URLs, commands and dictionaries.
 
@@ -129,49 +146,62 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         self._earlier_keys = earlier_keys or {}
         self._private = {name: {"no_log": True} for name in private}
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
+        self._is_inspected = False
+        self.params: dict[str, Any] = {}
         super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
-        # Escaping changes a secret that has control characters. Ansible must mask the escaped form too.
-        self.no_log_values.update([*map(escape_message, self.no_log_values), *map(escape_result, self.no_log_values)])
-        if message := self._empty or empty_items(self.argument_spec, self.params):
+        task_options = self._inspect_task_options()
+        shown = mask_values(self._describe_options(), self.no_log_values)
+        self.log(" ".join(["Invoked with", *(f"{name}={value}" for name, value in shown.items())]), shown)
+        if message := empty_options(self.argument_spec, task_options) or empty_items(self.argument_spec, self.params):
             self.fail_json(msg=message, error_type="OptionError")
         if vault:
             self.need_hvac()
 
-    def _load_params(self) -> None:
-        # AnsibleModule adds defaults and environment fallbacks later, so this is the only chance to see the options
-        # exactly as the task set them.
-        super()._load_params()
-        self.no_log_values.update(list_values([self.params.get(name) for name in self._private]))
-        self._empty = empty_options(self.argument_spec, self.params)
-        for mistake in find_yaml_mistakes(self.argument_spec, self.params):
+    def _inspect_task_options(self) -> dict[str, Any]:
+        """Return the options as the task set them. Mask the private ones, and fail if they have a YAML mistake."""
+        options: dict[str, Any] = _TaskOptions().params
+        self._is_inspected = True
+        self.no_log_values.update(list_values([options.get(name) for name in self._private]))
+        # Escaping changes a secret that has control characters. The escaped form must be masked too.
+        self.no_log_values.update([*map(escape_message, self.no_log_values), *map(escape_result, self.no_log_values)])
+        for mistake in find_yaml_mistakes(self.argument_spec, options):
             self.fail_json(msg=f"Cannot run the task: {mistake}. Nothing was changed.", error_type="OptionError")
+        return options
+
+    def _describe_options(self) -> dict[str, Any]:
+        return describe_options(self.argument_spec | self._private, self.params)
+
+    def _prepare_result(self, values: Mapping[str, Any]) -> dict[str, Any]:
+        result = with_earlier_keys(Redactor(self.params).result(values), self._earlier_keys)
+        result["invocation"] = {"module_args": self._describe_options()}
+        # Do not escape the secrets that vault_secret_info returns to a task with no_log: they must stay unchanged.
+        keep = "values" if self.hides_output and self.params.get("values") else None
+        # Since 2.22, ansible-core masks no_log values only on the screen. Roles also write results to records.
+        masked: dict[str, Any] = mask_values(escape_result(result, keep), self.no_log_values)
+        return masked
+
+    def log(self, msg: str, log_args: Mapping[str, Any] | None = None) -> None:
+        """Write to syslog or the journal. Drop the message of AnsibleModule's constructor, which has all options."""
+        if self._is_inspected:
+            super().log(msg, log_args)
+
+    def exit_json(self, **kwargs: Any) -> NoReturn:  # type: ignore[misc]
+        """Exit with a result that has no secrets and no control characters."""
+        super().exit_json(**self._prepare_result(kwargs))
 
     def fail_json(self, msg: object, **kwargs: Any) -> NoReturn:  # type: ignore[misc]
-        """Fail with a message whose control characters are escaped, because Ansible prints it to the terminal."""
-        super().fail_json(msg=escape_message(msg), **kwargs)
-
-    def _log_invocation(self) -> None:
-        # AnsibleModule sends self.params to syslog or to the journal, so hide the secrets in them during this call.
-        params: dict[str, Any] = self.params
-        self.params: dict[str, Any] = describe_options(self.argument_spec | self._private, params)
-        try:
-            super()._log_invocation()
-        finally:
-            self.params = params
-
-    def _return_formatted(self, kwargs: dict[str, Any]) -> None:
-        # Every result passes through this method, including the failures of argument validation.
-        params = getattr(self, "params", {})
-        invocation = {"module_args": describe_options(self.argument_spec | self._private, params)}
-        result = {**with_earlier_keys(Redactor(params).result(kwargs), self._earlier_keys), "invocation": invocation}
-        # Do not escape the secrets that vault_secret_info returns to a task with no_log: they must stay unchanged.
-        keep = "values" if self.hides_output and params.get("values") else None
-        # Since 2.22, ansible-core masks no_log values only on the screen. Roles also write results to records.
-        super()._return_formatted(mask_values(escape_result(result, keep), self.no_log_values))
+        """Fail with a result that has no secrets and no control characters."""
+        if not self._is_inspected:
+            # The validation of the options has failed. After a YAML mistake, its message may quote a secret.
+            self._inspect_task_options()
+        if sys.exc_info()[1] is not None:
+            # Otherwise, Ansible would add the traceback itself, with the secrets in the messages of the exceptions.
+            kwargs.setdefault("exception", traceback.format_exc())
+        super().fail_json(**self._prepare_result({**kwargs, "msg": escape_message(msg)}))
 
     def warn(self, warning: str, **kwargs: Any) -> None:
         """Report a warning, without control characters and without the secrets that are inside the options."""
-        message = escape_message(Redactor(getattr(self, "params", {})).text(warning))
+        message = escape_message(Redactor(self.params).text(warning))
         super().warn(mask_values(message, self.no_log_values), **kwargs)
 
     def warn_of_earlier_name(self, message: str) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import json
 import re
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -100,13 +101,26 @@ def test_ordinary_values_stay_in_results_and_messages(capsys: pytest.CaptureFixt
 
 def test_secrets_are_masked_before_ansible_gets_the_result(monkeypatch: pytest.MonkeyPatch) -> None:
     results: list[dict[str, Any]] = []
-    monkeypatch.setattr(SecurityDrModule.__base__, "_return_formatted", lambda _self, result: results.append(result))
+    monkeypatch.setattr(SecurityDrModule.__base__, "exit_json", lambda _self, **result: results.append(result))
     with patch_module_args({"pin": "sesame", "body": {"text": "passed"}}):
         module = SecurityDrModule({"pin": {"no_log": True}, "body": {"type": "raw"}}, vault=False, private=["body"])
-    with pytest.raises(SystemExit):
-        module.exit_json(nodes=[{"echo": ("a sesame", "it passed")}])
+    module.exit_json(nodes=[{"echo": ("a sesame", "it passed")}])
     assert results[0]["nodes"] == [{"echo": ["a ********", "it ********"]}]
     assert module.validation_result._no_log_values == {"sesame"}
+
+
+def test_traceback_of_a_failure_has_no_secret(monkeypatch):
+    def refuse():
+        raise ServiceError("refused") from OSError(f"cannot send {SECRET}")
+
+    results = []
+    monkeypatch.setattr(
+        SecurityDrModule.__base__, "fail_json", lambda _self, **result: sys.exit(results.append(result))
+    )
+    with patch_module_args({"settings": {"token": SECRET}}), pytest.raises(SystemExit):
+        SecurityDrModule({"settings": {"type": "dict"}}, vault=False).run(refuse)
+    assert "OSError: cannot send (hidden)" in results[0]["exception"]
+    assert SECRET not in str(results)
 
 
 def test_results_that_roles_pass_on_stay_unchanged() -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import importlib
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -116,6 +117,8 @@ def test_no_planted_secret_reaches_syslog_or_a_result(clean: Path) -> None:
     command = [*isolated, sys.executable, "-m", planted_secrets.__name__, *arguments]
     runs = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True, cwd=clean).stdout)
     for entry in runs:
+        # ansible-core 2.22 sends the no_log values to the controller in this key, so that the controller masks them.
+        entry["output"] = re.sub(r'"_ansible_new_secrets": \[("[^"]*"(, )?)*\]', "", entry["output"])
         if entry["module"].startswith("vault_"):
             # Roles connect to the Vault address that a module returns, so its path prefix has to stay.
             entry["output"] = entry["output"].replace(f'"url": "{planted_secrets.URLS[1]}"', "")
