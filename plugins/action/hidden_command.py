@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import HIDDEN
 
@@ -37,7 +38,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def run_hidden(self, command: str) -> dict[str, Any]:
         """Run a command on the host of the task, and return the result of the task."""
         # Each task runs in its own process, so this does not change the output of other tasks.
-        display = self._display
+        display = Display()
         levels = display.verbosity, display.log_verbosity
         display.verbosity = display.log_verbosity = 0
         try:

@@ -16,9 +16,12 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible.module_utils.basic import AnsibleModule
 from ansible.modules import __path__ as builtin_modules
 from ansible.playbook.task import Task
+from ansible.plugins.action import ActionBase
 from ansible.plugins.action import __path__ as builtin_actions
+from ansible.plugins.lookup import LookupBase
 
 ROOT = Path(__file__).resolve().parents[2]
 PLUGINS = ROOT / "plugins"
@@ -209,6 +212,40 @@ def test_module_utils_do_not_import_ansible() -> None:
     """They use relative imports, because the agent loads the package under another name and without Ansible."""
     found = {path: get_top_level_packages(imports(path)) & {"ansible", "ansible_collections"} for path in MODULE_UTILS}
     assert {path: names for path, names in found.items() if names} == {PLUGINS / "module_utils/module.py": {"ansible"}}
+
+
+ALLOWED_UNDERSCORE_MEMBERS = {
+    # Ansible's developer guide documents these for the authors of plugins and modules.
+    *("_connection", "_diff", "_execute_module", "_task", "_templar"),
+    # Nothing else runs a command with the task's become settings on a host that may have no Python.
+    "_low_level_execute_command",
+    # These belong to Python's named tuples.
+    *("_asdict", "_fields", "_replace"),
+}
+
+
+def find_private_api(path: Path) -> set[str]:
+    """Return the private names that a file imports from Ansible, overrides, or uses without defining them."""
+    imported, used, defined = set(), set(), set()
+    for node in ast.walk(parse(path)):
+        if isinstance(node, (ast.Import, ast.ImportFrom)):
+            names = [f"{getattr(node, 'module', '')}.{alias.name}".lstrip(".").split(".") for alias in node.names]
+            imported.update(part for name in names if name[0] == "ansible" for part in name)
+        elif isinstance(node, ast.Attribute):
+            (defined if isinstance(node.ctx, ast.Store) and ast.unparse(node.value) == "self" else used).add(node.attr)
+        elif isinstance(node, ast.ClassDef):
+            defined.update(item.name for item in node.body if isinstance(item, ast.FunctionDef))
+            defined.update(ast.unparse(item.targets[0]) for item in node.body if isinstance(item, ast.Assign))
+    overridden = defined & {*dir(AnsibleModule), *dir(ActionBase), *dir(LookupBase)}
+    found = {name for name in imported | overridden | (used - defined) if re.match("_[a-z]", name, re.IGNORECASE)}
+    return found - ALLOWED_UNDERSCORE_MEMBERS
+
+
+@pytest.mark.slow
+def test_plugins_use_only_the_public_api_of_ansible() -> None:
+    """module.py is the only file of module_utils that gets Ansible's objects."""
+    paths = [*sorted(set(python_files("plugins")) - set(MODULE_UTILS)), PLUGINS / "module_utils/module.py"]
+    assert {str(path.relative_to(PLUGINS)): names for path in paths if (names := find_private_api(path))} == {}
 
 
 @pytest.mark.slow
