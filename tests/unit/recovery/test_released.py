@@ -5,7 +5,8 @@
 
 Each commit ran recover-vault.yml on one node and recover_vault_quorum.yml on three, with Vault and a Shamir seal.
 N.json is the journal after N steps. The lock of a node is from the module vault_recovery_lock, and the record of the
-lost window is from vault_lost_window_review.
+lost window is from vault_lost_window_review. eaeefc41 ran only the first playbook. Its restart_journal is from a second
+run, on a node without cluster_name, which restarts in step 7.
 """
 
 from __future__ import annotations
@@ -31,10 +32,11 @@ from unit.recovery import test_quorum_preflight as quorum_nodes
 from unit.vault import fake
 
 RELEASED = Path(__file__).parents[2] / "released"
-COMMITS = ["fec4a4d", "38bdca7f"]
+COMMITS = ["fec4a4d", "38bdca7f", "eaeefc41"]
 RECOVERY_ACTIONS = {
     "fec4a4d": [*["initialize"] * 3, *["continue"] * 2, *["verify"] * 4],
     "38bdca7f": [*["initialize"] * 4, *["continue"] * 2, *["verify"] * 5],
+    "eaeefc41": [*["initialize"] * 4, *["continue"] * 2, *["verify"] * 5],
 }
 """The planned action after each number of steps."""
 
@@ -106,6 +108,13 @@ def test_recovery_resumes_at_each_step(vault, clock, tmp_path, monkeypatch, comm
         "recovery.lock",
         *(Path(one).name for one in result["record_files"]),
     }
+
+
+@pytest.mark.parametrize("steps", [6, 7])
+def test_recovery_resumes_before_and_after_its_restart(vault, clock, tmp_path, monkeypatch, steps):
+    _started, old, now = resume(RELEASED / f"eaeefc41/restart_journal/{steps}.json", tmp_path)
+    serve(vault, monkeypatch, old["snapshot"]["manifest"]["cluster_id"])
+    assert plan(vault, clock, tmp_path, old["snapshot"], now)["action"] == "verify"
 
 
 def test_keys_that_an_earlier_recovery_did_not_create_are_kept(tmp_path):
