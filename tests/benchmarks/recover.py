@@ -1,118 +1,197 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare recover-vault.yml on three nodes with a shell script that does the same steps with the vault CLI.
+"""Compare recover-vault.yml on three nodes with a shell script that restores on one node with the server's CLI.
 
-    python -m benchmarks.recover
+    python -m benchmarks.recover --server openbao-2.7 --core 2.19 --mebibytes 0 --repeats 1
 
-Both start with running, empty servers. The comparison ends when the canaries are readable at all three nodes. Until
-then, the playbook does more than the script (lock, journal, preflight, free space). The playbook's total time also
-includes the later steps (redundancy check, recovery record).
+Both start with running, empty servers that have the default timings, and use the same stop and start commands. The
+comparison lasts from the start of the process until it has read the canaries on all three nodes. Until then, the
+playbook does more than the script (lock, journal, verification of the snapshot, preflight). The playbook's total time
+also includes the later steps (redundancy check, recovery record).
 
-A node can miss the change of keys during a restore. The ratio excludes rounds in which this caused a restart of Vault.
+During the initialization, the server waits for a random time of 5 to 10 s before its first election. The ratio counts
+the mean of 7.5 s on both sides, because that wait alone can change the ratio of one pair by a quarter.
 Dynamic canaries are disabled, because a Vault built with `-tags minimal` has no database engine.
 """
 
 from __future__ import annotations
 
+import argparse
+import json
 import os
+import re
 import statistics
 import sys
+import tempfile
 import time
 from collections.abc import Iterator
+from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
 
-from benchmarks._measure import BenchmarkError, Row, Run, failure, main, note, ratio, run, vault_version
+from benchmarks._controller import find_controller
+from benchmarks._measure import BenchmarkError, Cost, Row, failure, main, note, run
+from compat.__main__ import SERVERS
 from lab import Lab
-from lab.binaries import vault_binary
+from lab.binaries import binary
 from lab.pki import write_private
-from lab.playbook import RESTART, Origin, make_origin
+from lab.playbook import ROOT, Origin, Run, make_origin, take_snapshot
+from lab.processes import spawn
+from lab.seed import fill
+from lab.vault import VaultCluster
 
-RATIO_GOAL = 1.3
+RATIO_GOAL = 1.2
 SECONDS_GOAL = 60.0
-RUNS, MAX_ROUNDS = 3, 8
-TIMEOUT = 300.0
+MEAN_ELECTION_SECONDS = 7.5
+TIMEOUT = 900.0
+CANARY_STEP = "Read the canaries on every node"
 SCRIPT = Path(__file__).with_name("recover.sh")
 
 
-def run_playbook(origin: Origin, directory: Path) -> tuple[Run, float, bool]:
-    """Recover with the playbook.
+@dataclass(frozen=True)
+class Timing:
+    """Seconds of one recovery: until the canaries were read, until the process ended, and before the first election."""
 
-    Returns: the run until the canaries are readable, the total seconds, and True if Vault was not restarted.
-    """
-    playbook = origin.playbook(directory, login=origin.seed.recovery, vault_recovery_dynamic_canaries=[])
-    start_time, before = time.time(), os.times()
-    finished = playbook.run(timeout=TIMEOUT)
-    total, after = time.time() - start_time, os.times()
+    canaries: float
+    total: float
+    election: float
+
+    @property
+    def adjusted(self) -> float:
+        """The seconds until the canaries were read, with the mean wait for the first election."""
+        return self.canaries - self.election + MEAN_ELECTION_SECONDS
+
+    def __str__(self) -> str:
+        return f"canaries after {self.canaries:.1f} s (election {self.election:.1f} s), end after {self.total:.1f} s"
+
+
+def read_election_seconds(cluster: VaultCluster) -> float:
+    """Return how long the initialized node waited for its first election, from its log."""
+    for node in cluster.nodes:
+        log, initialized, _rest = node.log_file.read_text(errors="replace").partition("security barrier initialized")
+        times = [
+            datetime.fromisoformat(line.split()[0])
+            for line in log.splitlines()
+            if "entering follower state" in line or "entering candidate state" in line
+        ]
+        if initialized and len(times) == 2:
+            return (times[1] - times[0]).total_seconds()
+    raise BenchmarkError("No server has logged exactly one election before its initialization.")
+
+
+def reset_cluster(lab: Lab, origin: Origin) -> Path:
+    """Start empty nodes with empty logs, and return a new private directory."""
+    origin.cluster.destroy()
+    for node in origin.cluster.nodes:
+        node.log_file.unlink()
+    origin.cluster.wipe_and_start_with_defaults()
+    return Path(tempfile.mkdtemp(prefix="run-", dir=lab.directory))
+
+
+def run_playbook(origin: Origin, directory: Path, controller: Path) -> Timing:
+    """Recover with the ansible-playbook at `controller`. The record has the time at which it read the canaries."""
+    playbook = origin.playbook(directory, login=origin.seed.recovery)
+    variables, log_file = directory / "variables.json", directory / "output"
+    write_private(variables, json.dumps(playbook.variables).encode())
+    command = [str(controller), "-e", f"@{variables}", "-i", str(origin.inventory), playbook.name]
+    environment = {**playbook.environment, "LAB_PLAIN_PYTHON": "true"}
+    start_time = time.time()
+    with log_file.open("wb") as log:
+        finished = Run(spawn(command, log, env=environment, cwd=ROOT), log_file, playbook.directory).finish(TIMEOUT)
+    total = time.time() - start_time
     if finished.rc != 0:
         reason = f"ended with exit status {finished.rc}"
         raise BenchmarkError(failure("recover-vault.yml", reason, total, finished.output))
-    steps = {step["name"]: step for step in finished.record["steps"]}
-    canary_step = steps["Read the canaries on every node"]
+    steps = finished.record["steps"]
+    print(f"  {datetime.fromisoformat(steps[0]['started_at']).timestamp() - start_time:6.1f} s  Start Ansible")
+    print(*(f"  {step['seconds']:6.1f} s  {step['name']}" for step in steps), sep="\n")
+    canary_step = {step["name"]: step for step in steps}[CANARY_STEP]
     end_time = datetime.fromisoformat(canary_step["started_at"]).timestamp() + canary_step["seconds"]
-    cpu = after.children_user + after.children_system - before.children_user - before.children_system
-    return Run(end_time - start_time, cpu, 0.0, finished.output), total, RESTART not in steps
+    return Timing(end_time - start_time, total, read_election_seconds(origin.cluster))
 
 
-def run_script(origin: Origin, directory: Path) -> Run:
-    """Recover with the script. It reads the secret ID from a file."""
+def run_script(origin: Origin, directory: Path) -> Timing:
+    """Recover with the script, and with the commands of the inventory. It reads the secret ID from a file."""
     secret_id = directory / "secret-id"
     write_private(secret_id, origin.seed.recovery.secret_id.encode())
-    binary = directory / "bin" / "vault"
-    binary.parent.mkdir()
-    binary.symlink_to(vault_binary())
-    nodes = origin.cluster.nodes
+    (directory / "vault").symlink_to(origin.cluster.server.path)
+    hosts = json.loads(origin.inventory.read_text())["vault"]["hosts"].values()
     environment = {
-        "PATH": f"{binary.parent}{os.pathsep}{os.environ['PATH']}",
+        "PATH": f"{directory}{os.pathsep}{os.environ['PATH']}",
         "HOME": str(directory),
         "VAULT_CACERT": str(origin.cluster.ca_file),
-        "NODES": " ".join(origin.cluster.addresses),
+        "NODES": " ".join(host["vault_api_addr"] for host in hosts),
+        "STOP": "\n".join(host["vault_recovery_stop_command"] for host in hosts),
+        "START": "\n".join(host["vault_recovery_start_command"] for host in hosts),
         "SNAPSHOT": str(origin.snapshot),
         "ROLE_ID": origin.seed.recovery.role_id,
         "SECRET_ID_FILE": str(secret_id),
         "CANARIES": f"{origin.seed.canary} {origin.seed.canary_v1}",
-        "STOP": "\n".join(origin.cluster.command(node, "stop") for node in nodes),
-        "START": "\n".join(origin.cluster.command(node, "start") for node in nodes),
     }
-    return run(["bash", str(SCRIPT)], environment, name="the shell script recover.sh", timeout=TIMEOUT)
+    seconds = run(["bash", str(SCRIPT)], environment, name="the shell script recover.sh", timeout=TIMEOUT).seconds
+    return Timing(seconds, seconds, read_election_seconds(origin.cluster))
 
 
-def reset_cluster(lab: Lab, origin: Origin, name: str) -> Path:
-    """Delete the data of all nodes, start them, and return a private directory."""
-    origin.cluster.wipe_and_start()
-    directory = lab.directory / name
-    directory.mkdir(mode=0o700)
-    return directory
+def summarize(case: str, pairs: list[tuple[Timing, Timing]], *, with_goals: bool) -> Iterator[Row]:
+    """Yield the ratio with the mean election and as measured, and the total time of the playbook."""
+    for label, seconds, goal in (
+        (
+            f"{case}, until every node returns the canaries, vs a shell script",
+            [(ours.adjusted, theirs.adjusted) for ours, theirs in pairs],
+            RATIO_GOAL if with_goals else None,
+        ),
+        (
+            "the same with the random wait for the first election",
+            [(ours.canaries, theirs.canaries) for ours, theirs in pairs],
+            None,
+        ),
+    ):
+        costs = [Cost(statistics.median(side)) for side in zip(*seconds, strict=True)]
+        value = statistics.median(ours / theirs for ours, theirs in seconds)
+        yield Row(label, value, "x", goal, ours=costs[0], theirs=costs[1])
+    label = f"the same until it has ended, redundant and recorded, the slowest of {len(pairs)}"
+    yield Row(label, max(ours.total for ours, _theirs in pairs), "s", SECONDS_GOAL if with_goals else None)
 
 
-def measure() -> Iterator[Row]:
-    pairs: list[tuple[Run, Run]] = []
-    totals: list[float] = []
-    restarts = {"recover-vault.yml": 0}
+def measure_snapshot(mebibytes: int, controllers: dict[str, Path], repeats: int) -> Iterator[Row]:
+    """Recover one snapshot. In each repeat, all controllers are compared with the same run of the script."""
+    pairs: dict[str, list[tuple[Timing, Timing]]] = {series: [] for series in controllers}
     with Lab() as lab:
-        note(vault_version())
         origin = make_origin(lab, database=False, stabilization="10s")
-        while len(pairs) < RUNS and len(totals) < MAX_ROUNDS:
-            number = len(totals)
-            playbook_run, total, clean = run_playbook(origin, reset_cluster(lab, origin, f"ours-{number}"))
-            script_run = run_script(origin, reset_cluster(lab, origin, f"script-{number}"))
-            totals.append(total)
-            restarts["recover-vault.yml"] += not clean
-            if clean:
-                pairs.append((playbook_run, script_run))
-    for side, count in restarts.items():
-        note(
-            f"recover: {side} had to restart Vault in {count} of {len(totals)} runs (a node missed the change of keys)"
-        )
-    label = "recover-vault.yml until it has ended, redundant and recorded"
-    yield Row(f"{label}, the slowest of {len(totals)}", max(totals), "s", SECONDS_GOAL)
-    yield Row(f"{label}, median", statistics.median(totals), "s")
-    if len(pairs) < RUNS:
-        raise BenchmarkError(f"only {len(pairs)} of {len(totals)} rounds went without a restart of Vault on both sides")
-    label = "recover-vault.yml, 3 nodes, until every node answers the canaries"
-    yield ratio(f"{label}, vs a shell script", pairs, RATIO_GOAL)
+        if mebibytes:
+            fill(origin.cluster, mebibytes)
+            origin = replace(origin, snapshot=take_snapshot(origin.cluster, lab.directory / "filled"))
+        case = f"recovery of {f'{mebibytes} MiB' if mebibytes else 'a small snapshot'} on {origin.cluster.server}"
+        for _repeat in range(repeats):
+            script = run_script(origin, reset_cluster(lab, origin))
+            print(f"{case}, script: {script}", flush=True)
+            for series, controller in controllers.items():
+                playbook = run_playbook(origin, reset_cluster(lab, origin), controller)
+                print(f"{case}, ansible-core {series}: {playbook}", flush=True)
+                pairs[series].append((playbook, script))
+    for series in controllers:
+        yield from summarize(f"{case}, ansible-core {series}", pairs[series], with_goals=not mebibytes)
+
+
+def measure(arguments: argparse.Namespace) -> Iterator[Row]:
+    controllers = {series: find_controller(series) for series in arguments.core}
+    for controller in controllers.values():
+        output = run([str(controller), "--version"], {"LC_ALL": "C.UTF-8"}).output
+        note("recover: " + ", ".join(re.findall(r"(?:\bcore|python version =) [\d.]+", output)))
+    os.environ.pop("LAB_SERVER", None)
+    for path in [binary(SERVERS[name]) for name in arguments.server]:
+        os.environ["VAULT_BIN"] = str(path)
+        for mebibytes in arguments.mebibytes:
+            repeats = arguments.repeats or (1 if mebibytes else 3)
+            yield from measure_snapshot(mebibytes, controllers, repeats)
 
 
 if __name__ == "__main__":
-    sys.exit(main(measure))
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--server", nargs="+", choices=SERVERS, default=["openbao-2.7", "vault-2.0"])
+    parser.add_argument("--core", nargs="+", default=["2.19", "2.21"], help="series of ansible-core")
+    parser.add_argument("--mebibytes", nargs="+", type=int, default=[0, 512], help="data in addition to the canaries")
+    parser.add_argument("--repeats", type=int, help="by default 3, and 1 with additional data")
+    parsed = parser.parse_args()
+    sys.exit(main(lambda: measure(parsed)))

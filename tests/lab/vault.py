@@ -33,6 +33,12 @@ from .processes import LabError, Server, free_port, wait_for
 
 # The sys/health status codes of an available node: active, standby, performance standby.
 _SERVING = (200, 429, 473)
+_FAST_TIMINGS = {
+    "performance_multiplier": "1",
+    # By default, autopilot promotes new nodes only every 10 s.
+    "autopilot_reconcile_interval": "1s",
+    "autopilot_update_interval": "500ms",
+}
 
 
 class _FastAdapter(HTTPAdapter):
@@ -162,6 +168,19 @@ class VaultCluster:
             node.config_file.write_text(
                 json.dumps({name: value for name, value in config.items() if value is not None})
             )
+
+    def wipe_and_start_with_defaults(self) -> None:
+        """Like `wipe_and_start`, with the server's default timings and standby reads, and retry_join on every node."""
+        self.destroy()
+        self.configure(disable_standby_reads=None)
+        for node in self.nodes:
+            config = json.loads(node.config_file.read_text())
+            raft = config["storage"]["raft"]
+            config["storage"]["raft"] = {name: raft[name] for name in raft if name not in _FAST_TIMINGS}
+            node.config_file.write_text(json.dumps(config))
+            node.data.mkdir(mode=0o700)
+            node.launch()
+        _run_in_parallel(self.nodes, VaultNode.wait_ready)
 
     def restart(self) -> None:
         """Stop all nodes, start them, and wait until they serve requests. This needs an auto-unseal."""
@@ -331,10 +350,7 @@ class VaultCluster:
                 "raft": {
                     "path": str(node.data),
                     "node_id": node.name,
-                    "performance_multiplier": "1",
-                    # By default, autopilot promotes new nodes only every 10 s.
-                    "autopilot_reconcile_interval": "1s",
-                    "autopilot_update_interval": "500ms",
+                    **_FAST_TIMINGS,
                     # Vault does not start with an empty list.
                     **({"retry_join": join} if join else {}),
                 }
