@@ -30,6 +30,8 @@ SERVERS = {
 PATTERNS = ("test_recover_*.py", "test_quorum.py", "test_vault_restore.py", "test_snapshot_backup.py", "test_escrow.py")
 SUITES = ("restores", "upgrades", "dependencies")
 """Test files in this directory. They choose their own servers."""
+REPEATED = ("vault-2.0", "openbao-2.7")
+"""The rows that also run test_repeated_recoveries.py."""
 
 
 def run_pytest(files: list[Path], environment: dict[str, str]) -> tuple[bool, str]:
@@ -56,6 +58,8 @@ def run_row(name: str, custom_binary: str) -> tuple[str, bool, str]:
         print(error, file=sys.stderr)
         return name, False, "not run: the server is unavailable (see above)"
     files = sorted(file for pattern in PATTERNS for file in (TESTS / "integration").glob(pattern))
+    if name in REPEATED:
+        files.insert(0, TESTS / "compat" / "test_repeated_recoveries.py")
     return str(server), *run_pytest(files, {"VAULT_BIN": str(server.path)})
 
 
