@@ -43,29 +43,10 @@ _value:
   sample: [https://vault.example.com]
 """
 
-import ipaddress
-from collections.abc import Callable, Hashable, Iterable
-from contextlib import suppress
+from collections.abc import Callable
 from typing import Any
-from urllib.parse import urlsplit
 
-
-def spelled_as(urls: Iterable[str], known: Iterable[str]) -> list[str]:
-    """Replace each URL with the equivalent URL in `known`, if there is one."""
-    spellings = {_identify(url): url for url in known}
-    return [spellings.get(_identify(url), url) for url in urls]
-
-
-def _identify(url: str) -> Hashable:
-    try:
-        parts = urlsplit(url)
-        port = parts.port or {"http": 80, "https": 443}.get(parts.scheme)
-    except ValueError:
-        return url
-    host = (parts.hostname or "").rstrip(".")
-    with suppress(ValueError):
-        host = str(ipaddress.ip_address(host))
-    return parts.scheme, host, port, parts.path.rstrip("/")
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.addresses import spelled_as
 
 
 class FilterModule:

@@ -149,29 +149,25 @@ sha256:
   sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 """
 
-import time
 from functools import partial
 from pathlib import Path
-from typing import Optional
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     VaultMissedRestoreError,
-    VaultUnreachableError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import (
     check_audit_stanzas,
     check_lock,
+    gather_peers,
     inspect_target,
     restore,
     verify_expected,
+    wait_for_nodes,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.verified_upload import before_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for, wait_for_peers
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.join import join_empty_nodes
 
 
 def main() -> None:
@@ -210,22 +206,9 @@ def main() -> None:
     module.run(action)
 
 
-def _gather_peers(client: VaultClient, nodes: list[VaultClient], cluster_id: str | None, timeout: float) -> None:
-    # Nodes may join only the cluster that the caller has identified.
-    is_target = len(nodes) > 1 and cluster_id and read_health(client).cluster_id == cluster_id
-    problems = join_empty_nodes(client, nodes, timeout) if is_target else []
-    try:
-        wait_for_peers(client, len(nodes), timeout)
-    except VaultUnreachableError as error:
-        raise VaultUnreachableError(" ".join([str(error), *problems])) from error
-
-
 def _restore(module: SecurityDrModule, client: VaultClient, nodes: list[VaultClient], path: Path) -> dict[str, object]:
     options = module.params
-    timeout, timestamps = options["nodes_timeout"], [time.monotonic()]
-    with before_upload():
-        _gather_peers(client, nodes, options["cluster_id"], timeout)
-    timestamps.append(time.monotonic())
+    peers = gather_peers(client, nodes, options["cluster_id"], options["nodes_timeout"])
     result = restore(
         client,
         path,
@@ -237,22 +220,15 @@ def _restore(module: SecurityDrModule, client: VaultClient, nodes: list[VaultCli
         check=partial(check_lock, options["lock"]),
         sha256=options["sha256"],
     )
-    timestamps.append(time.monotonic())
     # The snapshot is restored, so a node problem is reported in the result and does not fail the task.
-    problem: Optional[VaultUnreachableError] = None
-    try:
-        if nodes and not result.sealed:
-            wait_for(nodes, "serving", timeout)
-    except VaultUnreachableError as error:
-        problem = error
-    waited = round(time.monotonic() - timestamps[2], 3)
+    waited, problem = wait_for_nodes(nodes, result, options["nodes_timeout"])
     return {
         "changed": True,
         "leader": result.leader,
         "sealed": result.sealed,
         "nodes_problem": None if problem is None else str(problem),
         "missed_restore": isinstance(problem, VaultMissedRestoreError),
-        "seconds": {"peers": round(timestamps[1] - timestamps[0], 3), **result.seconds, "nodes": waited},
+        "seconds": {"peers": peers, **result.seconds, "nodes": waited},
         "index": result.info.index,
         "sha256": result.info.sha256,
         "cluster_id": result.cluster_id,

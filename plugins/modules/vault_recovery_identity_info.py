@@ -52,9 +52,7 @@ cluster_id:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.identity import has_mount_of
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.consistency import avoid_standby_reads
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.identity import identify
 
 
 def main() -> None:
@@ -63,9 +61,7 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         with module.session() as client:
-            node = avoid_standby_reads(client)
-            matches = has_mount_of(node, Path(module.params["path"]))
-            return {"changed": False, "cluster_id": read_health(node).cluster_id if matches else None}
+            return {"changed": False, "cluster_id": identify(client, Path(module.params["path"]))}
 
     module.run(action)
 

@@ -89,20 +89,10 @@ free_bytes:
   sample: 52428800000
 """
 
-import shutil
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import node_lock
-
-
-def _free_bytes(path: Path) -> int:
-    existing = next(directory for directory in (path, *path.parents) if directory.is_dir())
-    try:
-        return shutil.disk_usage(existing).free
-    except OSError:
-        return -1
 
 
 def main() -> None:
@@ -117,24 +107,8 @@ def main() -> None:
         vault=False,
     )
     path, holder, force_unlock = (module.params[name] for name in ("path", "holder", "force_unlock"))
-    other_holder, problem, changed = None, "", False
-    try:
-        current_holder = node_lock.find(path)
-        if current_holder is None or current_holder["id"] != holder["id"]:
-            other_holder = current_holder if module.check_mode else node_lock.acquire(path, holder, force_unlock)
-            if other_holder is not None and other_holder["id"] == force_unlock:
-                other_holder = None
-            changed = other_holder is None
-    except FileError as error:
-        problem = str(error)
-    module.exit_json(
-        changed=changed,
-        path=path,
-        locked=other_holder is None and not problem,
-        other_holder=other_holder,
-        problem=problem,
-        free_bytes=_free_bytes(Path(module.params["data_path"])),
-    )
+    data_path = Path(module.params["data_path"])
+    module.exit_json(**node_lock.lock_node(path, holder, force_unlock, data_path, not module.check_mode))
 
 
 if __name__ == "__main__":

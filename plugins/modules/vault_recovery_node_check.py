@@ -93,23 +93,14 @@ creatable_directories:
   sample: [/var/log/vault-audit]
 """
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import (
-    check_node,
-    creatable_directories,
-    create_directory,
+    inspect_server,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_process import find_server
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Manifest, known_dependencies
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import get_passport
-
-
-def _read_main_pid(module: SecurityDrModule, service: str | None) -> int:
-    output = (
-        module.run_program(["systemctl", "show", "--property=MainPID", "--value", "--", service])[1] if service else ""
-    )
-    return int(output) if output.strip().isdecimal() else 0
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_process import (
+    find_server,
+    read_main_pid,
+)
 
 
 def main() -> None:
@@ -127,19 +118,9 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         options = module.params
-        server = find_server(_read_main_pid(module, options["service"]), options["port"])
-        manifest: Manifest = options["snapshot"].get("manifest") or Manifest()
-        dependencies = known_dependencies(manifest)
-        missing = creatable_directories(dependencies["audit_devices"], options["directory_prefixes"])
-        confirmed = sorted({directory.rstrip("/") for directory in options["create_directories"]} & set(missing))
-        for directory in () if module.check_mode else confirmed:
-            try:
-                create_directory(directory, server)
-            except FileError as error:
-                module.warn(str(error))
-            missing.remove(directory)
-        result = check_node(server, get_passport(options["snapshot"])["seal_type"], dependencies)
-        return {"changed": bool(confirmed), "creatable_directories": missing, **result}
+        server = find_server(read_main_pid(module.run_program, options["service"]), options["port"])
+        directories = options["create_directories"], options["directory_prefixes"]
+        return inspect_server(server, options["snapshot"], *directories, not module.check_mode, module.warn)
 
     module.run(action)
 

@@ -76,16 +76,8 @@ leases:
   sample: [{path: database/creds/readonly, in_snapshot: 31, revoked: 12, not_revoked: 0}]
 """
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import Postcheck
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster_name import list_stale_names
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.consistency import avoid_standby_reads
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import OPENBAO
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.survey import Survey
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import check_cluster
 
 
 def main() -> None:
@@ -102,14 +94,8 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         with module.session() as client:
-            leader = client.for_listed_leader(options["nodes"], 30) if options["nodes"] else avoid_standby_reads(client)
-            result = Postcheck(Survey(leader, 60), options["snapshot"]).run(
-                parse_time(options["started_at"]),
-                namespaces=read_health(client).product == OPENBAO,
-                databases=options["check_databases"] and not module.check_mode,
-            )
-        if nodes := [VaultClient(module.connection(url)) for url in options["nodes"]]:
-            result["problems"] += list_stale_names(read_cluster(nodes).nodes)
+            databases = options["check_databases"] and not module.check_mode
+            result = check_cluster(client, options["nodes"], options["snapshot"], options["started_at"], databases)
         return {"changed": False, **result}
 
     module.run(action)

@@ -78,29 +78,14 @@ problem:
   sample: ""
 """
 
-import time
-from contextlib import suppress
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultUnreachableError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import sanitize
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import (
     STOPPING_RISKS,
-    check_key_shares,
-    find_risks,
+    assess,
     summarize,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-
-
-def _read_clocks(module: SecurityDrModule) -> dict[str, int]:
-    offsets = {}
-    for url in module.params["nodes"]:
-        with suppress(VaultUnreachableError):
-            health = VaultClient(module.connection(url)).status("sys/health")[1]
-            if node_time := sanitize(health.get("server_time_utc"), int):
-                offsets[url] = round(node_time - time.time())
-    return offsets
 
 
 def main() -> None:
@@ -119,12 +104,8 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         options = module.params
-        hosts = {result["item"]: result for result in options["node_checks"] if not result.get("skipped")}
-        if len(options["node_checks"]) < len(options["nodes"]):
-            hosts["the other nodes" if hosts else "the nodes"] = {"msg": "not in the inventory"}
-        risks = find_risks(options["snapshot"], hosts, _read_clocks(module), time.time())
-        risks += check_key_shares(options["snapshot"], options["key_shares"])
-        risks = [risk for risk in risks if not (options["restored"] and risk.kind == "leases")]
+        nodes = [VaultClient(module.connection(url)) for url in options["nodes"]]
+        risks = assess(options["snapshot"], nodes, options["node_checks"], options["key_shares"], options["restored"])
         return {"changed": False, **summarize(risks, options["accept"])}
 
     module.run(action)

@@ -110,24 +110,14 @@ secrets:
        fields: [marker], version: 1, values: null, lease_id: null, lease_duration: null, lease_revoked: null}
 """
 
-import time
-from concurrent.futures import ThreadPoolExecutor
-from dataclasses import asdict, replace
+
+from functools import partial
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
-    VaultAuthError,
     VaultConfigError,
-    VaultError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.consistency import find_stale_nodes
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
-
-UNREADABLE_RETRY_SECONDS = 10.0
-"""Seconds to retry an unreadable secret. A node that is still loading a snapshot may not have the secret yet."""
-LOGIN_RETRIES = 1
-"""Number of retries after a refused login. After five refused logins, Vault locks the user for 15 minutes."""
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.canaries import read_secrets
 
 
 def main() -> None:
@@ -151,54 +141,24 @@ def main() -> None:
             )
         if not (module.params["path"] or module.params["compare_nodes"]):
             raise VaultConfigError("Cannot read secrets: the path option is empty. Specify at least one secret.")
-        return _read_with_retries(module)
+        options = module.params
+        reads = read_secrets(
+            partial(module.session, next(iter(options["nodes"]), None)),
+            options["nodes"],
+            options["path"],
+            options["namespace"] if options["secret_namespace"] is None else options["secret_namespace"],
+            options["wait_timeout"],
+            options["compare_nodes"],
+            options["invalid_token"],
+        )
+        # Ansible would decode such a field as one of its own objects, or reject the whole result.
+        for _node, check in reads.checks if options["values"] else ():
+            if "'__ansible" in repr(check.values):
+                raise VaultConfigError(f"Cannot return the secret {check.path}: it contains the text '__ansible'.")
+        secrets = reads.describe(options["values"])
+        return {"changed": False, "readable": reads.readable, "secrets": secrets, "stale_nodes": reads.stale_nodes}
 
     module.run(action)
-
-
-def _read_with_retries(module: SecurityDrModule) -> dict[str, object]:
-    start_time, failed_logins, undecryptable_since = time.monotonic(), 0, float("inf")
-    while True:
-        timed_out = time.monotonic() >= start_time + module.params["wait_timeout"]
-        try:
-            result = _read_secrets(module)
-        except VaultConfigError:
-            raise
-        except VaultError as error:
-            failed_logins += isinstance(error, VaultAuthError)
-            # A node that missed the keys of a restored snapshot fails like this until it restarts.
-            if "decryption failed" in str(error):
-                undecryptable_since = min(undecryptable_since, time.monotonic())
-            is_permanent = time.monotonic() >= undecryptable_since + UNREADABLE_RETRY_SECONDS
-            if timed_out or is_permanent or failed_logins > LOGIN_RETRIES:
-                raise
-        else:
-            passed = result["readable"] and not result["stale_nodes"]
-            if passed or timed_out or time.monotonic() >= start_time + UNREADABLE_RETRY_SECONDS:
-                return result
-        time.sleep(3 if failed_logins else 0.25)
-
-
-def _read_secrets(module: SecurityDrModule) -> dict[str, object]:
-    options = module.params
-    namespace = options["namespace"] if options["secret_namespace"] is None else options["secret_namespace"]
-    with module.session(next(iter(options["nodes"]), None)) as client:
-        nodes = [client.for_node(url) for url in options["nodes"]] or [client]
-        readers = [VaultClient(replace(node.connection, namespace=namespace), client.token) for node in nodes]
-        with ThreadPoolExecutor(max_workers=min(16, len(nodes))) as pool:
-            results = list(pool.map(lambda node: [check_secret(node, path, True) for path in options["path"]], readers))
-        stale = list(find_stale_nodes(nodes, results, options["invalid_token"])) if options["compare_nodes"] else []
-    # Ansible would decode such a field as one of its own objects, or reject the whole result.
-    for check in (check for checks in results for check in checks if options["values"]):
-        if "'__ansible" in repr(check.values):
-            raise VaultConfigError(f"Cannot return the secret {check.path}: it contains the text '__ansible'.")
-    secrets = [
-        {"node": node.connection.url, **asdict(check), "values": check.values if options["values"] else None}
-        for node, checks in zip(nodes, results)
-        for check in checks
-    ]
-    readable = all(secret["readable"] for secret in secrets)
-    return {"changed": False, "readable": readable, "secrets": secrets, "stale_nodes": stale}
 
 
 if __name__ == "__main__":

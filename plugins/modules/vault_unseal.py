@@ -93,11 +93,9 @@ migration:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.join import join_empty_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.join import join_and_unseal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import (
     seal_status,
-    unseal,
-    wait_initialized,
 )
 
 
@@ -119,13 +117,15 @@ def main() -> None:
         client = VaultClient(module.connection())
         before = after = seal_status(client)
         if before.get("sealed") and not module.check_mode:
-            if options["leader_url"]:
-                for problem in join_empty_nodes(
-                    client.for_node(options["leader_url"]), [client], options["wait_timeout"]
-                ):
-                    module.warn(problem)
-            wait_initialized(client, options["wait_timeout"])
-            after = unseal(client, options["key_shares"], options["migrate"], options["reset"])
+            after = join_and_unseal(
+                client,
+                options["leader_url"],
+                options["key_shares"],
+                options["wait_timeout"],
+                module.warn,
+                options["migrate"],
+                options["reset"],
+            )
         return {
             "changed": bool(before.get("sealed") if module.check_mode else before != after),
             "sealed": after.get("sealed"),

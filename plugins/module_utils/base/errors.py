@@ -9,9 +9,25 @@ Every message includes the request, the address, the response and the next step.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Optional
+from enum import Enum
+from typing import Optional, TypeVar
 
 from .text import escape_message
+
+_Error = TypeVar("_Error", bound="CustodesError")
+
+
+class Code(Enum):
+    """Failures that a procedure acts on. Messages are for people, so no decision reads them."""
+
+    KEY_SHARE_REFUSED = "key_share_refused"
+    LOGIN_REFUSED = "login_refused"
+    MISSED_KEYS = "missed_keys"
+    NOT_RESTORED = "not_restored"
+    NOT_SERVING = "not_serving"
+    OTHER_SEAL_KEY = "other_seal_key"
+    REMOVED = "removed"
+    SERVER_ERROR = "server_error"
 
 
 class CustodesError(Exception):
@@ -19,6 +35,12 @@ class CustodesError(Exception):
 
     fields: Mapping[str, bool] = {}
     """Added to the result of the failed module. A role must decide by these, because a message quotes outside text."""
+    code: Optional[Code] = None
+
+    def with_code(self: _Error, code: Optional[Code]) -> _Error:
+        """Set the code, and return this error."""
+        self.code = code
+        return self
 
     def __str__(self) -> str:
         """Return the message without control characters, because it often quotes a server or a file."""
@@ -165,6 +187,8 @@ class VaultUnreachableError(VaultError):
 class VaultMissedRestoreError(VaultUnreachableError):
     """A node still uses the keys from before a restore, which may cut it off from the leader. Restart Vault."""
 
+    code = Code.MISSED_KEYS
+
 
 class VaultRateLimitError(VaultUnreachableError):
     """A rate limit rejected the request before Vault processed it."""
@@ -173,9 +197,13 @@ class VaultRateLimitError(VaultUnreachableError):
 class VaultAuthError(VaultError):
     """Vault refused the login or the token."""
 
+    code = Code.LOGIN_REFUSED
+
 
 class VaultPermissionError(VaultError):
     """The token is valid, but its policies do not allow the request."""
+
+    code = Code.LOGIN_REFUSED
 
 
 class VaultSealedError(VaultError):
@@ -194,6 +222,7 @@ class VaultApiError(VaultError):
         super().__init__(message)
         self.status = status
         self.errors = list(errors or [])
+        self.code = Code.SERVER_ERROR if status == 500 else None
 
 
 class BusyError(FileError):

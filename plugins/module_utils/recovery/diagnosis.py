@@ -5,10 +5,10 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ..base.errors import Code
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import known_dependencies
 from ..vault.server_log import ADVICE
@@ -21,10 +21,11 @@ POSSIBLE_CAUSES = (
     "key; a disk is full; the nodes cannot reach each other; an audit stanza differs from that of the "
     "source cluster (OpenBao only)."
 )
-_REFUSED_LOGIN = re.compile(r"Login with auth_method|the token is not valid|permission denied \(HTTP 403")
 
 
-def explain_failure(problem: str, snapshot: ChosenSnapshot | None, logs: Sequence[Mapping[str, Any]]) -> str:
+def explain_failure(
+    problem: str, snapshot: ChosenSnapshot | None, logs: Sequence[Mapping[str, Any]], code: Code | None = None
+) -> str:
     """Return the problem with its cause, if that is known.
 
     Args:
@@ -32,18 +33,18 @@ def explain_failure(problem: str, snapshot: ChosenSnapshot | None, logs: Sequenc
         snapshot: the snapshot that was sent to the cluster, or None.
         logs: results of vault_server_log_info, each with its host in ``item``. Empty if the cluster serves requests.
     """
-    if snapshot and "is removed from the cluster" in problem:
+    if snapshot and code is Code.REMOVED:
         return f"{REMOVED_BY_ORIGIN} Symptom: {problem}"
-    if snapshot and "refused key share" in problem:
+    if snapshot and code is Code.KEY_SHARE_REFUSED:
         return f"{problem} {explain_key_shares(snapshot)} {RUNBOOK}"
-    if snapshot and _REFUSED_LOGIN.search(problem):
+    if snapshot and code is Code.LOGIN_REFUSED:
         return (
             "The restored cluster knows only the credentials and policies that existed at "
             f"{describe_time(snapshot)}. Use an unexpired credential from before that "
             f"time, or create one from the key shares with the playbook custodes.security_dr.recover_vault_login. "
             f"See docs/runbooks/disasters/vault-login-lost.md. Symptom: {problem}"
         )
-    if not logs or "failed to load the restored keys" in problem:
+    if not logs or code is Code.MISSED_KEYS:
         return problem
     for cause in ADVICE:
         if log := next((log for log in logs if log.get("cause") == cause), None):

@@ -17,10 +17,18 @@ from pathlib import Path
 from ..base.errors import FileError, RecoveryError
 from ..base.untrusted import DataError, check_types
 from ..vault.client import VaultClient
+from ..vault.consistency import avoid_standby_reads
+from ..vault.health import read_health
 
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _CHUNK_SIZE = 2**20
 _OVERLAP = 64
+
+
+def identify(client: VaultClient, snapshot: Path) -> str | None:
+    """Return the ID of the client's cluster if it has the data of the snapshot. Raises CustodesError."""
+    node = avoid_standby_reads(client)
+    return read_health(node).cluster_id if has_mount_of(node, snapshot) else None
 
 
 def has_mount_of(client: VaultClient, snapshot: Path) -> bool:

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from ..base.errors import FileError, RecoveryError, VaultApiError, VaultError
+from ..base.errors import Code, FileError, RecoveryError, VaultApiError, VaultError
 from ..base.files import read_own_json, write_json
 from ..base.formats import check_format
 from ..base.untrusted import DataError, check_types
@@ -83,7 +83,7 @@ def check_marker(nodes: Sequence[VaultClient], directory: Path, now: float) -> s
                 "the upload. The cluster serves its previous data. Search the log of the node that received the "
                 "snapshot for 'error while restoring raft snapshot'. Possible causes are a full disk, and a damaged or "
                 "forged snapshot. The next run uploads the snapshot again. Select another one if the log rejects it."
-            )
+            ).with_code(Code.NOT_RESTORED)
     return problem
 
 

@@ -15,7 +15,7 @@ import re
 import socket
 import ssl
 import stat
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -26,6 +26,9 @@ from ..base.files import explain
 from ..base.times import seconds_until
 from ..base.untrusted import DataError, check_types
 from ..net import http_api, transport
+from ..snapshot.chosen import ChosenSnapshot
+from ..snapshot.manifest import Manifest, known_dependencies
+from ..snapshot.passport import get_passport
 from .server_config import ServerConfig, read_config
 from .server_process import ServerProcess, run_as_server
 
@@ -43,8 +46,30 @@ SYSLOG_SOCKETS = ("/dev/log", "/var/run/syslog", "/var/run/log")
 _RESULT = {"audit_devices": list, "plugins": list, "key_ids": [str], "kms": {"problem": str, "clock_offset": float}}
 
 
+def inspect_server(
+    server: ServerProcess,
+    snapshot: ChosenSnapshot,
+    create_directories: Sequence[str],
+    prefixes: Sequence[str],
+    writes: bool,
+    warn: Callable[[str], None],
+) -> dict[str, Any]:
+    """Create the confirmed audit log directories, and return the result of the module vault_recovery_node_check."""
+    dependencies = known_dependencies(snapshot.get("manifest") or Manifest())
+    missing = creatable_directories(dependencies["audit_devices"], prefixes)
+    confirmed = sorted({directory.rstrip("/") for directory in create_directories} & set(missing))
+    for directory in confirmed if writes else ():
+        try:
+            create_directory(directory, server)
+        except FileError as error:
+            warn(str(error))
+        missing.remove(directory)
+    result = check_node(server, get_passport(snapshot)["seal_type"], dependencies)
+    return {"changed": bool(confirmed), "creatable_directories": missing, **result}
+
+
 def check_node(server: ServerProcess, seal_type: str, dependencies: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the result of the module vault_recovery_node_check. Raises RecoveryError."""
+    """Check the audit devices, the plugins and the seal as the server. Raises RecoveryError."""
     devices, plugins = dependencies["audit_devices"][:MAX_AUDIT_DEVICES], dependencies["plugins"]
 
     def check() -> dict[str, Any]:

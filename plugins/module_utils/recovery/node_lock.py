@@ -14,9 +14,11 @@ from __future__ import annotations
 import errno
 import json
 import os
+import shutil
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import Any
 
 from ..base.directories import Directory, open_directory
@@ -30,6 +32,35 @@ RACE_GRACE_PERIOD = 15.0
 """Seconds allowed for a recovery that lost the race on one node to release its locks on the other nodes."""
 
 _MAX_LOCK_BYTES = 64 * 1024
+
+
+def lock_node(path: str, holder: Mapping[str, Any], force_unlock: str, data_path: Path, writes: bool) -> dict[str, Any]:
+    """Lock this host and read its free space. Return the result of the module vault_recovery_lock."""
+    other_holder, problem, changed = None, "", False
+    try:
+        current_holder = find(path)
+        if current_holder is None or current_holder["id"] != holder["id"]:
+            other_holder = acquire(path, holder, force_unlock) if writes else current_holder
+            if other_holder is not None and other_holder["id"] == force_unlock:
+                other_holder = None
+            changed = other_holder is None
+    except FileError as error:
+        problem = str(error)
+    return {
+        "changed": changed,
+        "path": path,
+        "locked": other_holder is None and not problem,
+        "other_holder": other_holder,
+        "problem": problem,
+        "free_bytes": _read_free_bytes(data_path),
+    }
+
+
+def _read_free_bytes(path: Path) -> int:
+    try:
+        return shutil.disk_usage(next(directory for directory in (path, *path.parents) if directory.is_dir())).free
+    except (OSError, StopIteration):
+        return -1
 
 
 def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dict[str, Any] | None:

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -14,8 +14,14 @@ from ..base.times import parse_time
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import known_dependencies
 from ..snapshot.passport import get_passport, is_root_lease_path, secret_leases
+from ..vault.client import VaultClient
+from ..vault.cluster import read_cluster
+from ..vault.cluster_name import list_stale_names
+from ..vault.consistency import avoid_standby_reads
 from ..vault.failures import NO_BACKEND
+from ..vault.health import read_health
 from ..vault.operator import format_errors
+from ..vault.products import OPENBAO
 from ..vault.server_log import hide_credentials
 from ..vault.survey import Survey
 
@@ -184,3 +190,20 @@ class Postcheck:
                 f"Leases at {path}: {expired} of {count} are expired but not revoked yet. The cluster keeps trying to "
                 "revoke them."
             )
+
+
+def check_cluster(
+    client: VaultClient, nodes: Sequence[str], snapshot: ChosenSnapshot, started_at: str, databases: bool
+) -> dict[str, Any]:
+    """Return the result of `Postcheck.run` on the leader, and the problems of the nodes. Raises VaultError."""
+    leader = client.for_listed_leader(nodes, 30) if nodes else avoid_standby_reads(client)
+    result: dict[str, Any] = dict(
+        Postcheck(Survey(leader, 60), snapshot).run(
+            parse_time(started_at), namespaces=read_health(client).product == OPENBAO, databases=databases
+        )
+    )
+    if nodes:
+        result["problems"] += list_stale_names(
+            read_cluster([VaultClient(client.for_node(url).connection) for url in nodes]).nodes
+        )
+    return result

@@ -200,13 +200,7 @@ def _format_measurement(record: RecoveryRecord, name: str) -> str:
 
 def _list_actions(journal: Mapping[str, Any]) -> list[str]:
     """Return a message for each part of the recovered cluster that does not work."""
-    # Include the node problems found before the restore, because the postcheck cannot find all of them. The API does
-    # not show that an audit socket refuses records, or that a plugin is missing only on a standby.
-    node_problems = [
-        f"Found before the restore: {risk['message']}"
-        for risk in journal.get("risks") or []
-        if risk["message"].startswith(("The audit device", "The plugin"))
-    ]
+    node_problems = [f"Found before the restore: {message}" for message in journal.get("node_problems") or []]
     if journal.get("generate_root_enabled"):
         node_problems.append("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
     return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]

@@ -14,6 +14,7 @@ from typing import Any
 
 from ..backup.download import SNAPSHOT_API
 from ..base.errors import (
+    Code,
     FileError,
     SnapshotMismatchError,
     VaultApiError,
@@ -30,8 +31,9 @@ from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import known_product, read_manifest, verify
 from ..vault.audit import SERVER_CONFIG, read_declared_devices
 from ..vault.client import VaultClient
-from ..vault.cluster import read_settled_cluster
+from ..vault.cluster import read_settled_cluster, wait_for, wait_for_peers
 from ..vault.health import NodeHealth, read_health
+from ..vault.join import join_empty_nodes
 from ..vault.products import VAULT, has_declarative_audit
 from .verified_upload import VerifiedUpload, before_upload, mark_unchanged
 
@@ -255,14 +257,17 @@ def restore(
         try:
             uploader.upload(SNAPSHOT_API + ("-force" if force else ""), file, upload_timeout)
         except VaultApiError as error:
-            hint = _explain_seal_mismatch(before) if "snapshot-force" in " ".join(error.errors) else ""
+            needs_force = "snapshot-force" in " ".join(error.errors)
+            hint = _explain_seal_mismatch(before) if needs_force else ""
             # A proxy can fail after the leader has received the snapshot.
             is_refused = error.status < (502 if error.errors else 500)
             start = (
                 "The leader refused the snapshot" if is_refused else "It is unknown whether the snapshot was restored"
             )
             failure = VaultApiError(f"{start}: {error}{hint}", error.status, error.errors)
-            raise mark_unchanged(failure, is_refused) from error
+            raise mark_unchanged(
+                failure.with_code(Code.OTHER_SEAL_KEY if needs_force else failure.code), is_refused
+            ) from error
         except (VaultRateLimitError, VaultPermissionError, VaultAuthError) as error:
             raise mark_unchanged(type(error)(f"The leader refused the snapshot: {error}")) from error
         except VaultUnreachableError as error:
@@ -293,6 +298,33 @@ def restore(
     return RestoreResult(leader.connection.url, info, sealed, seconds, restored_id)
 
 
+def gather_peers(client: VaultClient, nodes: Sequence[VaultClient], cluster_id: str | None, timeout: float) -> float:
+    """Wait until all nodes are Raft peers, and join those that are empty. Return the seconds. Raises VaultError."""
+    start_time = time.monotonic()
+    with before_upload():
+        # Nodes may join only the cluster that the caller has identified.
+        is_target = len(nodes) > 1 and cluster_id and read_health(client).cluster_id == cluster_id
+        problems = join_empty_nodes(client, nodes, timeout) if is_target else []
+        try:
+            wait_for_peers(client, len(nodes), timeout)
+        except VaultUnreachableError as error:
+            raise VaultUnreachableError(" ".join([str(error), *problems])) from error
+    return round(time.monotonic() - start_time, 3)
+
+
+def wait_for_nodes(
+    nodes: Sequence[VaultClient], result: RestoreResult, timeout: float
+) -> tuple[float, VaultUnreachableError | None]:
+    """Wait until the nodes have loaded a restored snapshot. Return the seconds, and the problem if there is one."""
+    start_time, problem = time.monotonic(), None
+    try:
+        if nodes and not result.sealed:
+            wait_for(nodes, "serving", timeout)
+    except VaultUnreachableError as error:
+        problem = error
+    return round(time.monotonic() - start_time, 3), problem
+
+
 def _wait_reloaded(
     leader: VaultClient,
     before: NodeHealth,
@@ -321,7 +353,7 @@ def _wait_reloaded(
                 f"(sys/health: {health.http_status}). This means that the source cluster (where the snapshot was "
                 "taken) is still running and reachable. Isolate the nodes from the source cluster, stop Vault on them, "
                 "wipe their data directories, start Vault, and run this again."
-            )
+            ).with_code(Code.REMOVED)
         if health.sealed and (before.seal or {}).get("type") != "shamir":
             raise VaultSealedError(
                 f"{leader.connection.url} received the snapshot and sealed itself. Its API does not report the reason "

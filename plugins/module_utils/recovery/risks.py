@@ -5,9 +5,12 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, NamedTuple
 
+from ..base.errors import VaultUnreachableError
 from ..base.text import escape_line, shorten_output
 from ..base.times import format_time, parse_time
 from ..base.untrusted import sanitize
@@ -15,6 +18,7 @@ from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.key_check import shares_match
 from ..snapshot.manifest import known_dependencies
 from ..snapshot.passport import Passport, get_passport, secret_leases
+from ..vault.client import VaultClient
 from .report import RUNBOOK, duration
 
 STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock")
@@ -31,11 +35,40 @@ Hosts = Mapping[str, Mapping[str, Any]]
 
 
 class Risk(NamedTuple):
-    """A problem that the restore could cause or run into. If `stops` is False, the risk is only a warning."""
+    """A problem that the restore could cause or run into. If `stops` is False, the risk is only a warning.
+
+    `remains` marks a problem of a node that the API does not show after the restore, such as a refusing audit socket.
+    """
 
     kind: str
     message: str
     stops: bool = False
+    remains: bool = False
+
+
+def assess(
+    snapshot: ChosenSnapshot,
+    nodes: Sequence[VaultClient],
+    node_checks: Sequence[Mapping[str, Any]],
+    key_shares: Sequence[str],
+    restored: bool,
+) -> list[Risk]:
+    """Read the clocks of the nodes, and return all risks.
+
+    Args:
+        node_checks: results of `node_checks.inspect_server`, each with its host in ``item``.
+        restored: whether the snapshot is already restored, so that its leases are no longer a risk.
+    """
+    hosts = {result["item"]: result for result in node_checks if not result.get("skipped")}
+    if len(node_checks) < len(nodes):
+        hosts["the other nodes" if hosts else "the nodes"] = {"msg": "not in the inventory"}
+    clocks = {}
+    for node in nodes:
+        with suppress(VaultUnreachableError):
+            if node_time := sanitize(node.status("sys/health")[1].get("server_time_utc"), int):
+                clocks[node.connection.url] = round(node_time - time.time())
+    risks = [*find_risks(snapshot, hosts, clocks, time.time()), *check_key_shares(snapshot, key_shares)]
+    return [risk for risk in risks if not (restored and risk.kind == "leases")]
 
 
 def find_risks(snapshot: ChosenSnapshot, hosts: Hosts, clocks: Mapping[str, int], now: float) -> list[Risk]:
@@ -73,7 +106,7 @@ def summarize(risks: Sequence[Risk], accepted: Sequence[str]) -> dict[str, Any]:
         f"vault_recovery_accept_risks to {kinds}. Accepting a risk does not fix it."
     )
     return {
-        "risks": [risk._asdict() for risk in risks],
+        "risks": [{"kind": risk.kind, "message": risk.message, "stops": risk.stops} for risk in risks],
         "notes": [escape_line(risk.message) for risk in risks if risk not in stopping],
         "problem": problem if stopping else "",
     }
@@ -138,7 +171,7 @@ def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts:
         for problem, names in _group_results(hosts, "audit_devices", index).items():
             if problem:
                 message = f"The audit device {device['path']} cannot log to {target} on {names}: {problem}."
-                yield Risk("audit", message, stops)
+                yield Risk("audit", message, stops, remains=True)
             else:
                 requirement = f"the server must be able to log to {target} for the audit device {device['path']}"
                 yield Risk("audit", f"Not checked on {names}: {requirement}.")
@@ -164,9 +197,8 @@ def _check_plugins(passport: Passport, dependencies: Mapping[str, Any], hosts: H
         impact = f" Without the plugin, these mounts are unavailable: {shown}." if mounts else ""
         for problem, names in _group_results(hosts, "plugins", index).items():
             message = f"The plugin {name} cannot start on {names}: {problem}. Install {requirement}.{impact}"
-            yield Risk(
-                "plugins", message if problem else f"Not checked on {names}: the plugin {name} needs {requirement}."
-            )
+            unchecked = f"Not checked on {names}: the plugin {name} needs {requirement}."
+            yield Risk("plugins", message if problem else unchecked, remains=bool(problem))
 
 
 def _check_seal_key(passport: Passport, hosts: Hosts) -> Iterator[Risk]:
@@ -223,7 +255,7 @@ def _check_leases(passport: Passport, expiry: Mapping[str, Any], taken_at: int, 
     estimates, any_expired = [], False
     for path, count in leases.items():
         times = expiry.get(path, [])
-        expired = sum(time <= now + LEASE_MARGIN for time in times)
+        expired = sum(end <= now + LEASE_MARGIN for end in times)
         any_expired = any_expired or expired > 0
         estimate = (
             f"{'about ' if len(times) < count else ''}{round(count * expired / len(times))}" if times else "unknown"

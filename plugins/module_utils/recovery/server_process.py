@@ -12,7 +12,7 @@ import os
 import select
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -50,6 +50,22 @@ def find_server(main_pid: int, port: int) -> ServerProcess:
             f"Cannot find the server process by its unit (vault_recovery_service) or by its port {port}."
         )
     return server
+
+
+def read_main_pid(run: Callable[[Sequence[str]], tuple[int, str]], service: str | None) -> int:
+    """Return the main process of a systemd unit, or 0. `run` returns the exit code and the output of a program."""
+    output = run(["systemctl", "show", "--property=MainPID", "--value", "--", service])[1] if service else ""
+    return int(output) if output.strip().isdecimal() else 0
+
+
+def find_data_directory(server: ServerProcess) -> str | None:
+    """Return the directory of the Raft database that the server has open, if this host sees it at the same path."""
+    with suppress(OSError):
+        for handle in Path("/proc", str(server.pid), "fd").iterdir():
+            with suppress(OSError):
+                if (file := handle.readlink()).name == "vault.db" and handle.samefile(file):
+                    return str(file.parent)
+    return None
 
 
 def run_as_server(server: ServerProcess, check: Callable[[], Any]) -> Any:

@@ -6,7 +6,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any, Optional
 
 from ..base.errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
@@ -14,6 +15,7 @@ from ..base.files import explain, read_secret
 from ..base.input_files import open_input
 from ..base.redaction import Redactor
 from .client import VaultClient, check_token, encode_path
+from .connection import Connection
 from .products import read_variable
 
 KUBERNETES_JWT = "/var/run/secrets/kubernetes.io/serviceaccount/token"
@@ -226,3 +228,14 @@ def authenticate(client: VaultClient, options: Options, environment: Mapping[str
             "out: after five failed logins, Vault locks a user out for 15 minutes."
         ) from error
     client.owns_token = True
+
+
+@contextmanager
+def session(connection: Connection, options: Options) -> Iterator[VaultClient]:
+    """Log in, and revoke the login's token at the end of the block. Raises VaultError."""
+    client = VaultClient(connection)
+    authenticate(client, options, os.environ)
+    try:
+        yield client
+    finally:
+        client.logout()

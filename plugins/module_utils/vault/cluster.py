@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Optional
 
 from ..base.errors import (
+    Code,
     VaultApiError,
     VaultConfigError,
     VaultError,
@@ -262,7 +263,7 @@ def wait_for(
                 f"{'; '.join(state.waiting_for).rstrip('.')}. {advice}"
             )
             error.fields = {"missed_keys": stale or any(node.http_status == CANNOT_DECRYPT for node in state.nodes)}
-            raise error
+            raise error.with_code(error.code or Code.NOT_SERVING)
         sleep(interval)
 
 

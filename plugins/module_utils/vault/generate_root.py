@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Optional
 
-from ..base.errors import VaultApiError, VaultConfigError, VaultError, VaultPermissionError
+from ..base.errors import Code, VaultApiError, VaultConfigError, VaultError, VaultPermissionError
 from .client import VaultClient
 from .operator import format_errors
 from .products import refuses_generate_root
@@ -112,7 +112,7 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
                     f"{client.connection.url} refused key share {number} of {len(key_shares)} "
                     f"({format_errors(error)}). Check that you supplied this cluster's recovery key shares "
                     "(auto-unseal) or unseal key shares (Shamir)."
-                ) from None
+                ).with_code(Code.KEY_SHARE_REFUSED) from None
             if response.get("complete"):
                 break
         if not response.get("complete"):

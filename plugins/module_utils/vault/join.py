@@ -9,12 +9,13 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 from ..base.errors import VaultError
 from ..base.files import read_regular
 from ..base.untrusted import MAX_BYTES
 from .client import VaultClient
-from .operator import is_initialized
+from .operator import is_initialized, unseal, wait_initialized
 
 RETRY_JOIN_SECONDS = 15.0
 """Seconds that a node has to join through its own retry_join, which tries every two seconds."""
@@ -45,6 +46,22 @@ def join_empty_nodes(
         except (VaultError, OSError) as error:
             problems.append(f"Cannot join {node.connection.url} through the API: {str(error).rstrip('.')}.")
     return problems
+
+
+def join_and_unseal(
+    client: VaultClient,
+    leader_url: str | None,
+    key_shares: Sequence[str],
+    timeout: float,
+    warn: Callable[[str], None],
+    migrate: bool = False,
+    reset: bool = False,
+) -> dict[str, Any]:
+    """Unseal a node, which first joins the leader if it is empty. Return its seal status. Raises VaultError."""
+    for problem in join_empty_nodes(client.for_node(leader_url), [client], timeout) if leader_url else ():
+        warn(problem)
+    wait_initialized(client, timeout)
+    return unseal(client, key_shares, migrate, reset)
 
 
 def _is_empty(node: VaultClient) -> bool:

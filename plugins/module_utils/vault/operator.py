@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Optional
 
 from ..base.errors import (
+    Code,
     VaultApiError,
     VaultAuthError,
     VaultConfigError,
@@ -147,7 +148,7 @@ def unseal(
                 "Check that the key shares belong to this cluster and to the node's current seal, and that you "
                 "supplied enough distinct shares. "
                 "After a restore, use the key shares that were valid when the snapshot was taken."
-            ) from None
+            ).with_code(Code.KEY_SHARE_REFUSED) from None
         # Stop when the progress is 0, which means that Vault has enough key shares. A joining node stays sealed for
         # one more second. A key share sent during that second would start a new unseal attempt.
         if not status.get("sealed") or not status.get("progress"):

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Optional
 
-from ..base.errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
+from ..base.errors import Code, VaultApiError, VaultError, VaultPermissionError, VaultProxyError
 from ..base.untrusted import DataError, check_types, sanitize
 from .client import VaultClient
 from .failures import NO_BACKEND
@@ -30,6 +30,7 @@ class SecretCheck:
         lease_duration: lease duration of a dynamic secret in seconds.
         lease_revoked: whether the lease was revoked.
         version: version of a KV version 2 secret.
+        code: code of the error that the server returned.
     """
 
     path: str
@@ -42,6 +43,7 @@ class SecretCheck:
     lease_duration: Optional[int] = None
     lease_revoked: Optional[bool] = None
     version: Optional[int] = None
+    code: Optional[Code] = None
 
 
 def check_secret(client: VaultClient, path: str, values: bool = False, revoke_lease: bool = True) -> SecretCheck:
@@ -75,14 +77,14 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
             path, False, problem=f"The response for {path} at {client.connection.url} is invalid: {error}."
         )
     except (VaultPermissionError, VaultProxyError) as error:
-        return SecretCheck(path, False, problem=str(error))
+        return SecretCheck(path, False, problem=str(error), code=error.code)
     except VaultApiError as error:
         if error.status == 307:
             # The secret is not the problem: the standby has no connection to the leader yet, as happens after startup.
             raise
         if error.status == 404 and NO_BACKEND not in str(error):
             return SecretCheck(path, False, problem=f"The secret {path} does not exist at {client.connection.url}.")
-        return SecretCheck(path, False, problem=str(error))
+        return SecretCheck(path, False, problem=str(error), code=error.code)
     data = response.get("data") or {}
     version = None
     if kv2:
