@@ -42,42 +42,8 @@ plugin_routing:
       deprecation:
         removal_date: "9999-12-31"
         warning_text: Use the fact ansible_facts.mounts.
-    vault_cluster_info:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_generate_root:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_operator_init:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_pods_info:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_pods_lock:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_quorum_preflight:
-      action_plugin: custodes.security_dr.vault_cluster_info
     vault_raft_data_aside:
       redirect: custodes.security_dr.vault_raft_data_backup
       deprecation:
         removal_date: "9999-12-31"
         warning_text: Use custodes.security_dr.vault_raft_data_backup instead.
-    vault_raft_promote:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_raft_restore:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_raft_snapshot_find:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_recovery_marker:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_recovery_postcheck:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_recovery_preflight:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_recovery_risk_info:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_secret_info:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_snapshot_fetch:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_token_revoke:
-      action_plugin: custodes.security_dr.vault_cluster_info
-    vault_unseal:
-      action_plugin: custodes.security_dr.vault_cluster_info

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Write the journal of a recovery on the controller, in the ansible-playbook process.
 
-A recovery records about eight steps. If this were a module, each step would add half a second to the recovery time.
+Only that process can tell which ansible-playbook holds the lock.
 """
 
 from __future__ import annotations
@@ -14,16 +14,10 @@ from pathlib import Path
 from typing import Any
 
 from ansible.plugins.action import ActionBase
-
-# Ansible loads this plugin before it forks, so these imports are already loaded for the modules that run later.
-from ansible_collections.custodes.security_dr.plugins.action import vault_cluster_info as _in_process  # noqa: F401
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock, process, report
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import render_metrics
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as _client  # noqa: F401
 
 STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]
 SPEC: dict[str, dict[str, Any]] = {
@@ -54,7 +48,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     """See the module of the same name for documentation."""
 
     TRANSFERS_FILES = False
-    _requires_connection = False
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
@@ -96,20 +89,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             result = recovery.end(
                 report.RunResult(status, **details), now, options["logs"], options["require_canaries"]
             )
-            return _write_metrics(options["metrics_file"], result, now) if writes else result
+            return process.write_metrics(options["metrics_file"], result, now) if writes else result
         except (RecoveryError, FileError) as error:
             return {"failed": True, "msg": Redactor(options).text(str(error)), "error_type": type(error).__name__}
-
-
-def _write_metrics(path: str | None, result: dict[str, Any], now: datetime) -> dict[str, Any]:
-    if not path:
-        return result
-    try:
-        textfile.write(path, render_metrics(result["record"], now.timestamp()))
-    except FileError as error:
-        # The record is already written, and a missing annotation must not fail a recovery.
-        return {**result, "warnings": [*result.get("warnings", []), str(error)]}
-    return result
 
 
 def _refuse_credentials(nodes: list[str]) -> None:

@@ -75,11 +75,10 @@ node_checks:
   sample: [{item: vault-0, audit_devices: [""], plugins: [], creatable_directories: []}]
 """
 
-import shlex
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pods import check_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pods import check_pods, list_log_commands
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.pods import inspect_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Manifest, known_dependencies
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
@@ -102,12 +101,11 @@ def main() -> None:
         statefulset = open_statefulset(options["kubernetes"])
         if options["recovery"]:
             statefulset.check_recoverable()
-        logs = ("logs", f"--container={statefulset.container}", "--tail=5000")
-        result = {
+        result: dict[str, Any] = {
             "changed": False,
             "kubernetes": statefulset.options,
             "pods": [{"name": pod, "url": url} for pod, url in statefulset.urls.items()],
-            "log_commands": {pod: shlex.join(statefulset.kubectl.command(*logs, pod)) for pod in statefulset.urls},
+            "log_commands": list_log_commands(statefulset),
         }
         if options["raft_data"]:
             result["pods"] = inspect_pods(statefulset, options["data_path"] or statefulset.data_path)

@@ -73,11 +73,9 @@ pods:
   sample: [vault-1, vault-2, vault-0]
 """
 
-from dataclasses import replace
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pods import plan_restart, restart_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pods import restart_statefulset
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 
 
@@ -96,19 +94,8 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         statefulset = open_statefulset(options["kubernetes"])
-        statefulset.check_restartable()
-        listed = {statefulset.find_pod(url): url for url in options["nodes"] or statefulset.urls.values()}
-        clients = {
-            pod: VaultClient(replace(module.connection(url), kubernetes=statefulset.options))
-            for pod, url in {**statefulset.urls, **listed}.items()
-            # The health of the cluster includes the pods that are not restarted.
-            if pod in listed or options["wait_for"] == "serving"
-        }
-        order = [pod for pod in plan_restart(clients, options["wait_for"], options["key_shares"]) if pod in listed]
-        if not module.check_mode:
-            restart_pods(
-                statefulset, clients, order, options["wait_for"], options["key_shares"], options["wait_timeout"]
-            )
+        steps = options["nodes"], options["wait_for"], options["key_shares"], options["wait_timeout"]
+        order = restart_statefulset(statefulset, module.connection, *steps, writes=not module.check_mode)
         return {"changed": True, "pods": order}
 
     module.run(action)

@@ -44,37 +44,17 @@ line:
   sample: "write /opt/vault/data/vault.db: no space left on device"
 """
 
-import os
-import shlex
-import shutil
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, describe_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import (
-    find_cause,
-    hide_credentials,
+    search_log,
 )
 
 
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule({"command": {"type": "str", "required": True}}, vault=False)
-    try:
-        argv = shlex.split(module.params["command"]) or [""]
-    except ValueError as error:
-        module.fail_json(msg=f"Cannot parse the command: {error}. Correct its quotes.")
-    # If a program cannot be started, Ansible returns the complete command, and older versions also log it.
-    failure = f"Cannot run {describe_command(argv[:1])}"
-    if not shutil.which(os.path.expandvars(argv[0])):
-        module.fail_json(msg=f"{failure}: the program was not found. The command does not run in a shell.")
-    try:
-        code, output, errors = module.run_command(argv, handle_exceptions=False)
-    except OSError as error:
-        code, output, errors = 126, "", f"{failure}: {error.strerror}"
-    if code or not (output + errors).strip():
-        reason = hide_credentials(Redactor(module.params).text(errors)) or "no message"
-        module.fail_json(msg=f"The command printed no log (exit code {code}: {reason}).")
-    module.exit_json(changed=False, **find_cause(output + errors))
+    module.run(lambda: {"changed": False, **search_log(module.params["command"])})
 
 
 if __name__ == "__main__":

@@ -35,11 +35,11 @@ class CustodesError(Exception):
 
     fields: Mapping[str, bool] = {}
     """Added to the result of the failed module. A role must decide by these, because a message quotes outside text."""
-    code: Optional[Code] = None
+    cause: Optional[Code] = None
 
     def with_code(self: _Error, code: Optional[Code]) -> _Error:
-        """Set the code, and return this error."""
-        self.code = code
+        """Set the code of the cause, and return this error."""
+        self.cause = code
         return self
 
     def __str__(self) -> str:
@@ -187,7 +187,7 @@ class VaultUnreachableError(VaultError):
 class VaultMissedRestoreError(VaultUnreachableError):
     """A node still uses the keys from before a restore, which may cut it off from the leader. Restart Vault."""
 
-    code = Code.MISSED_KEYS
+    cause = Code.MISSED_KEYS
 
 
 class VaultRateLimitError(VaultUnreachableError):
@@ -197,13 +197,13 @@ class VaultRateLimitError(VaultUnreachableError):
 class VaultAuthError(VaultError):
     """Vault refused the login or the token."""
 
-    code = Code.LOGIN_REFUSED
+    cause = Code.LOGIN_REFUSED
 
 
 class VaultPermissionError(VaultError):
     """The token is valid, but its policies do not allow the request."""
 
-    code = Code.LOGIN_REFUSED
+    cause = Code.LOGIN_REFUSED
 
 
 class VaultSealedError(VaultError):
@@ -222,7 +222,7 @@ class VaultApiError(VaultError):
         super().__init__(message)
         self.status = status
         self.errors = list(errors or [])
-        self.code = Code.SERVER_ERROR if status == 500 else None
+        self.cause = Code.SERVER_ERROR if status == 500 else None
 
 
 class BusyError(FileError):

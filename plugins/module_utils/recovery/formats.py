@@ -3,7 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Read the journals and the records of all releases.
 
-Every release writes format 1, but the first ones had fewer facts and other names. The content shows the difference.
+Format 1 exists in two layouts: the first had fewer facts and other names. The content shows the difference. Format 2
+of the journal adds the progress of the run, and the nodes that a recovery has stopped or restarted.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from ..base.formats import check_format
 from ..base.untrusted import DataError, check_types
 from .record import RecoveryRecord
 
-JOURNAL_FORMAT, RECORD_FORMAT = 1, 1
+JOURNAL_FORMAT, RECORD_FORMAT = 2, 1
 _JOURNAL_FIELDS = ("format", "started_at", "last_at", "runs", "steps")
 _EARLIER_RESTORE_STEPS = {"Begin the restore": "begun", "Wait for the Raft peers, restore": "done"}
 
@@ -39,6 +40,10 @@ def read_journal(path: Path) -> dict[str, Any]:
         journal.setdefault("survivors_served", journal["serves"])
     if journal.get("quorum") and "timestamp" not in journal["quorum"]:
         journal["quorum"]["timestamp"] = f"{datetime.fromisoformat(journal['started_at']):%Y%m%dT%H%M%SZ}"
+    if journal["format"] != JOURNAL_FORMAT:
+        names = [step["name"] for step in journal["steps"]]
+        restarts = [name for name in names if name.startswith("Restart every node")]
+        journal.update(format=JOURNAL_FORMAT, restarted=bool(restarts) and journal.get("restore") == "done")
     return journal
 
 

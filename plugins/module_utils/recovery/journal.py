@@ -29,17 +29,25 @@ ABANDONED_AFTER = timedelta(hours=24)
 """A journal older than this belongs to a previous incident and is not resumed."""
 
 
+def may_have_changed_nodes(data: Mapping[str, Any]) -> bool:
+    """Return whether any run of the recovery with this journal may have changed a node."""
+    facts = ("stopped", "initializing", "temporary_cluster_id", "restore", "safety_snapshot", "quorum")
+    return any(data.get(fact) for fact in facts)
+
+
 class Journal:
     """The completed steps of a recovery, stored in ``journal.json``. Each method writes its change before it returns.
 
     Attributes:
         directory: directory of the recovery.
-        data: content of the file.
+        data: content of the file. `state.State` describes its facts.
+        writes: False for check mode, which keeps the journal in memory.
     """
 
-    def __init__(self, directory: Path, data: dict[str, Any]) -> None:
+    def __init__(self, directory: Path, data: dict[str, Any], writes: bool = True) -> None:
         self.directory = directory
         self.data = data
+        self.writes = writes
 
     @classmethod
     def load(cls, directory: Path) -> Journal | None:
@@ -62,8 +70,7 @@ class Journal:
 
     def may_have_changed_nodes(self) -> bool:
         """Return whether any run of this recovery may have changed a node."""
-        facts = ("initializing", "temporary_cluster_id", "restore", "safety_snapshot", "quorum")
-        return any(self.data.get(fact) for fact in facts)
+        return may_have_changed_nodes(self.data)
 
     def archive(self) -> None:
         """Rename the journal, to keep it for the incident records. Raises FileError."""
@@ -88,8 +95,13 @@ class Journal:
         self.data["last_at"] = now.isoformat(timespec="milliseconds")
         self._write()
 
-    def add(self, name: str, detail: Mapping[str, Any], now: datetime) -> None:
+    def add(self, name: str, detail: Mapping[str, Any], now: datetime, facts: Mapping[str, Any] | None = None) -> None:
         """Record a step that ends now. It started when the previous step ended. Raises FileError."""
+        self.data.update(facts or {})
+        if "secrets" in (facts or {}):
+            canaries = self.data["secrets"] or []
+            readable = bool(canaries) and all(canary.get("readable") for canary in canaries)
+            self.data["readable_at"] = now.isoformat(timespec="milliseconds") if readable else None
         start_time = datetime.fromisoformat(self.data["last_at"])
         step = {
             "name": name,
@@ -118,4 +130,5 @@ class Journal:
                 raise FileError(f"Cannot remove {path}: {explain(error)}. Remove the file yourself.") from error
 
     def _write(self) -> None:
-        write_json(self.directory / JOURNAL_FILE, self.data)
+        if self.writes:
+            write_json(self.directory / JOURNAL_FILE, self.data)

@@ -27,8 +27,8 @@ PERMISSIONS = (
 )
 
 
-def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime) -> list[str]:
-    """Return the plan as lines for the terminal."""
+def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime, check_mode: bool = True) -> list[str]:
+    """Return the plan as lines for the terminal. The permissions are listed only while there is time to add them."""
     lines = list(_describe_snapshot(inputs.snapshot, now))
     passport = get_passport(inputs.snapshot)
     if passport["key_id"]:
@@ -40,10 +40,11 @@ def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime) -> list[str]:
     if stanzas := (inputs.snapshot.get("manifest") or {}).get("audit_stanzas"):
         lines.append(f"Audit devices: every node needs the source cluster's stanzas {', '.join(stanzas)}")
     lines += [f"Node {node['url']}: {node['state']}, {_describe_server(node)}" for node in inputs.nodes]
+    lines += [f"Node {url}: empty, stopped by this recovery" for url in inputs.stopped]
     if inputs.verify_with_key_shares:
         lines.append("Login: a root token generated from the key shares. The playbook revokes it at the end.")
     else:
-        lines += [f"Login: {inputs.login_method}", *PERMISSIONS]
+        lines += [f"Login: {inputs.login_method}", *(PERMISSIONS if check_mode else ())]
     lines += [
         f"Not checked: {check['name']} ({check['detail']})" for check in plan.checks if check["result"] == NOT_CHECKED
     ]

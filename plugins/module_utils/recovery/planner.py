@@ -31,6 +31,7 @@ from .plan_summary import describe_plan, describe_recovered
 from .preflight import INITIALIZE, NOTHING, PlanInputs, plan
 from .record import RecoveryRecord
 from .report import RECOVERED
+from .state import NEW_NODES
 
 
 def plan_recovery(
@@ -86,6 +87,7 @@ def plan_recovery(
         temporary_token_valid=temporary_token_valid,
         has_init_file=root_token is not None,
         init_file_empty=owns_keys and root_token is None and init_file.exists(),
+        keys_lost=bool(journal and owns_keys and not root_token and not journal.data.get("temporary_cluster_id")),
         restore=restore,
         restore_keeps_keys=bool(journal and journal.data.get("restore_keeps_keys")),
         temporary_cluster_id=journal.data.get("temporary_cluster_id") if journal else None,
@@ -104,28 +106,14 @@ def plan_recovery(
     if decision.problems:
         message = "Cannot recover this cluster:\n- " + "\n- ".join(decision.problems)
         raise RecoveryError(name_product(message, decision.product))
-    if decision.action == INITIALIZE and writes:
+    if decision.action == INITIALIZE and writes and not decision.set_aside:
         if root_token or (not owns_keys and init_file.exists()):
-            _archive_keys(init_file)
+            archive_keys(init_file)
         if journal and journal.restore:
-            # These facts are about nodes that no longer exist. A later run must not assume that the new nodes are
-            # restored.
-            journal.record_facts(
-                restore=None,
-                snapshot=None,
-                readable_at=None,
-                secrets=[],
-                risks=None,
-                postcheck=None,
-                redundant=None,
-                temporary_cluster_id=None,
-                temporary_cluster_name=None,
-                replaced_cluster_id=None,
-                restored_cluster_id=None,
-                initializing=None,
-            )
+            # A later run must not assume that the new nodes are restored.
+            journal.record_facts(**NEW_NODES)
     is_rerun = decision.action == NOTHING
-    summary = describe_recovered(last_record, now()) if is_rerun else describe_plan(inputs, decision, now())
+    summary = describe_recovered(last_record, now()) if is_rerun else describe_plan(inputs, decision, now(), not writes)
     needs_shares = not is_rerun and (decision.seal_type == "shamir" or inputs.verify_with_key_shares)
     shares = (get_passport(snapshot)["threshold"] or 1) if needs_shares else 0
     if shares:
@@ -193,7 +181,7 @@ def _wait_for_leader(
         sleep(0.5)
 
 
-def _archive_keys(init_file: Path) -> None:
+def archive_keys(init_file: Path) -> None:
     """Rename the keys of a previous temporary cluster.
 
     The keys should no longer be needed, but they are kept because deletion is irreversible.

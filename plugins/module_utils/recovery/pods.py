@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Optional
@@ -84,6 +85,12 @@ def release_lease(statefulset: StatefulSet, lock_id: str) -> None:
     """Remove the lock if this recovery holds it. Raises KubectlError."""
     if _read_holder(statefulset)["id"] == lock_id:
         statefulset.kubectl.run("delete", f"lease/{statefulset.name}{_SUFFIX}", "--wait=false", "--ignore-not-found")
+
+
+def list_log_commands(statefulset: StatefulSet) -> dict[str, str]:
+    """Return the command that prints the server's log, by pod."""
+    logs = ("logs", f"--container={statefulset.container}", "--tail=5000")
+    return {pod: shlex.join(statefulset.kubectl.command(*logs, pod)) for pod in statefulset.urls}
 
 
 def check_pods(statefulset: StatefulSet, dependencies: Mapping[str, Sequence[Any]]) -> list[dict[str, Any]]:

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
@@ -29,6 +29,9 @@ INITIALIZE, CONTINUE, REPLACE, VERIFY, NOTHING = "initialize", "continue", "repl
 - NOTHING: do nothing, because a previous run recovered this cluster from this snapshot.
 """
 
+_INITIAL_ENTRIES = 200
+"""Limit for the Raft index of a cluster that nobody has used. An initialization writes about 50 entries."""
+
 STEPS = {
     INITIALIZE: ["initialize a temporary cluster on the fresh nodes"],
     CONTINUE: ["continue with the temporary cluster that a previous run initialized"],
@@ -50,6 +53,7 @@ class PlanInputs:
             None if no node could check it.
         has_init_file: whether the temporary cluster's keys are in the recovery directory.
         init_file_empty: whether the file for these keys exists but is empty, because a run was killed.
+        keys_lost: a previous run asked the first node to initialize, but saved no keys.
         restore: state of a previous run's restore: ``begun``, ``done`` or None.
         restore_keeps_keys: whether the snapshot of that restore has the same keys as the cluster that it replaces.
         temporary_cluster_id: ID of the cluster that a previous run initialized, or None if not recorded.
@@ -66,6 +70,9 @@ class PlanInputs:
         login_method, login_options: see `requirements.login_problems`.
         allow_other_product: the operator accepts a snapshot of Vault on OpenBao, or the reverse.
         recovered_cluster_id: ID of the cluster, if a recent recovery from this snapshot has already succeeded.
+        stopped: empty nodes that a previous run has stopped. They are not in `nodes`.
+        controls: whether the playbook can stop and start every node.
+        movable: nodes whose data the playbook can set aside.
     """
 
     nodes: Sequence[NodeState]
@@ -73,6 +80,7 @@ class PlanInputs:
     temporary_token_valid: bool | None = None
     has_init_file: bool = False
     init_file_empty: bool = False
+    keys_lost: bool = False
     restore: str | None = None
     restore_keeps_keys: bool = False
     temporary_cluster_id: str | None = None
@@ -90,6 +98,9 @@ class PlanInputs:
     login_options: Mapping[str, Any] = field(default_factory=dict, repr=False)
     allow_other_product: bool = False
     recovered_cluster_id: str | None = None
+    stopped: Sequence[str] = ()
+    controls: bool = False
+    movable: Collection[str] = ()
 
 
 @dataclass(frozen=True)
@@ -107,6 +118,7 @@ class Plan:
         leader: address of the leader, as the operator listed it. None if there is no leader.
         product: product of the nodes, or of the snapshot if no node reports it.
         standby_reads: whether standbys serve reads and so must restart after the restore.
+        set_aside: nodes whose data this recovery has created and cannot use. They start again as empty nodes.
     """
 
     action: str | None
@@ -119,6 +131,7 @@ class Plan:
     standby_reads: bool = False
     leader: str | None = None
     product: str | None = None
+    set_aside: list[str] = field(default_factory=list)
 
     def to_dict(self) -> dict[str, Any]:
         """Return the plan as a module result."""
@@ -186,8 +199,10 @@ def plan(inputs: PlanInputs) -> Plan:
     check(*check_seal(reachable, snapshot_seal))
     check(*check_space(inputs.free_bytes, inputs.snapshot.get("state_size")))
     action = None
+    own = [] if unreachable else _find_own_data(inputs)
+    set_aside = own if set(own) <= set(inputs.movable) else []
     if not unreachable:
-        action, refusal = _choose_action(inputs, reachable)
+        action, refusal = (INITIALIZE, None) if set_aside else _choose_action(inputs, reachable, bool(own))
         check("the nodes may be overwritten", [refusal] if refusal else [], None, action or "")
     origin_result, origin_detail = inputs.origin
     # In two cases, the running cluster with the source cluster's ID is the target itself. After the restore (VERIFY),
@@ -217,22 +232,8 @@ def plan(inputs: PlanInputs) -> Plan:
     )
     if problems:
         action = None
-    steps = [] if action is None else [*STEPS[action]]
-    if action in (INITIALIZE, CONTINUE, REPLACE):
-        steps.append("wait until every node is a Raft peer")
-        steps.append(f"restore {inputs.snapshot.get('path')} on the leader")
-    standby_reads = len(nodes) > 1 and any(_reads_on_standby(node) for node in reachable)
-    if action is not None:
-        if standby_reads:
-            steps.append(
-                "restart OpenBao on every node after the restore, because its standbys keep serving reads from the old "
-                "mounts (restart the nodes yourself if they are neither inventory hosts nor pods)"
-            )
-        elif action in (INITIALIZE, CONTINUE):
-            steps.append("restart the server on every inventory host, if its configuration has no cluster_name")
-        if snapshot_seal == "shamir":
-            steps.append("unseal every node with the key shares")
-        steps += ["wait until every node serves requests", "read the canaries and write the record"]
+    standby_reads = len(nodes) + len(inputs.stopped) > 1 and any(_reads_on_standby(node) for node in reachable)
+    steps = _list_steps(inputs, action, set_aside, standby_reads, snapshot_seal == "shamir") if action else []
     versions = sorted({str(node["version"]) for node in reachable if node["version"]})
     return Plan(
         action=action,
@@ -244,9 +245,56 @@ def plan(inputs: PlanInputs) -> Plan:
         product=common_product(node["product"] for node in reachable) or known_product(manifest),
         cluster_id=next(iter(_get_cluster_ids(reachable))) if action == REPLACE else None,
         standby_reads=standby_reads,
-        # The check for several leaders counts only initialized nodes, so no other node may become the leader.
-        leader=next((str(one["url"]) for one in reachable if one["http_status"] == 200 and one["initialized"]), None),
+        leader=None if set_aside else _find_leader(reachable),
+        set_aside=set_aside,
     )
+
+
+def _find_leader(nodes: Sequence[NodeState]) -> str | None:
+    # The check for several leaders counts only initialized nodes, so no other node may become the leader.
+    return next((str(node["url"]) for node in nodes if node["http_status"] == 200 and node["initialized"]), None)
+
+
+def _list_steps(inputs: PlanInputs, action: str, set_aside: list[str], standby_reads: bool, shamir: bool) -> list[str]:
+    first, *others = inputs.nodes
+    is_new = action in (INITIALIZE, CONTINUE)
+    stops = is_new and inputs.controls and others and (set_aside or not any(node["initialized"] for node in others))
+    steps = [f"set the data of the interrupted run aside on {', '.join(set_aside)}"] if set_aside else []
+    steps += [f"stop the empty nodes other than {first['url']}"] if stops else []
+    steps += STEPS[action]
+    steps += [f"restore {inputs.snapshot.get('path')} on the leader"] if action != VERIFY else []
+    if stops or inputs.stopped:
+        steps.append("restart the restored node, and start the others")
+    elif standby_reads:
+        steps.append(
+            "restart OpenBao on every node after the restore, because its standbys keep serving reads from the old "
+            "mounts (restart the nodes yourself if they are neither inventory hosts nor pods)"
+        )
+    elif is_new and inputs.controls:
+        steps.append("restart the server on every inventory host, if its configuration has no cluster_name")
+    steps += ["unseal every node with the key shares"] if shamir else []
+    return [*steps, "read the canaries on every node, and write the record"]
+
+
+def _find_own_data(inputs: PlanInputs) -> list[str]:
+    """Return the nodes whose data this recovery has created, if the recovery cannot continue with that data."""
+    nodes = [node for node in inputs.nodes if node["initialized"]]
+    ids, origin = _get_cluster_ids(nodes), (inputs.snapshot.get("manifest") or {}).get("cluster_id")
+    if inputs.keys_lost and not inputs.restore:
+        # The nodes were empty when the request was sent. One that has joined another cluster since then would follow a
+        # leader that is not listed, and one that clients have used would have more than the first entries in its log.
+        follows_another = any(node["leader_address"] for node in nodes) and not _find_leader(nodes)
+        is_used = any((node["raft_committed_index"] or 0) > _INITIAL_ENTRIES for node in nodes)
+        is_own = len(ids) <= 1 and origin not in ids and not follows_another and not is_used
+    else:
+        # The leader died with the restored data, and the other nodes went on with the temporary cluster. Clients can
+        # have written only to a leader that has the restored data.
+        restored = ids - {inputs.temporary_cluster_id}
+        is_split = (
+            inputs.restore == "begun" and len(ids) == 2 and len(restored) == 1 and restored <= {origin or min(restored)}
+        )
+        is_own = is_split and not any(node["http_status"] == 200 and node["cluster_id"] in restored for node in nodes)
+    return [node["url"] for node in nodes] if is_own else []
 
 
 def _is_recovered(inputs: PlanInputs) -> bool:
@@ -269,11 +317,17 @@ def _get_cluster_ids(nodes: Sequence[NodeState]) -> set[str]:
     return {str(node["cluster_id"]) for node in nodes if node["cluster_id"]}
 
 
-def _choose_action(inputs: PlanInputs, nodes: Sequence[NodeState]) -> tuple[str | None, str | None]:
+def _choose_action(inputs: PlanInputs, nodes: Sequence[NodeState], has_own_data: bool) -> tuple[str | None, str | None]:
     """Return the action, or the reason for the refusal."""
     initialized = [node for node in nodes if node["initialized"]]
     if not initialized:
         return INITIALIZE, None
+    if has_own_data and inputs.restore:
+        return None, (
+            "The leader stopped during the restore. It has the restored data, but the other nodes still have the "
+            "temporary cluster. The playbook cannot empty these nodes. Stop Vault on every node, move each node's data "
+            "aside, start Vault, and run the playbook again."
+        )
     if inputs.has_init_file and inputs.temporary_token_valid:
         return CONTINUE, None
     restore = inputs.restore
@@ -289,7 +343,7 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[NodeState]) -> tuple[str 
         restore = None
     if restore == "done":
         return VERIFY, None
-    if inputs.init_file_empty:
+    if inputs.init_file_empty or has_own_data:
         return None, (
             f"{initialized[0]['url']} is initialized, but init.json in the recovery directory has no keys, because a "
             "previous run was killed while initializing a cluster. If that run initialized this cluster, the cluster "

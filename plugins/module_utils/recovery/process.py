@@ -14,17 +14,29 @@ from pathlib import Path
 from typing import Any
 
 from ..base import playbook_lock as lock
-from ..base.errors import RecoveryError
+from ..base import textfile
+from ..base.errors import FileError, RecoveryError
 from ..base.files import new_file, write_json
 from ..base.service_paths import make_work_directory
 from .diagnosis import explain_failure
 from .journal import Journal
 from .page import html
 from .record import RecoveryRecord
-from .report import RECOVERED, RunResult, build_record, markdown, summary_lines
+from .report import RECOVERED, RunResult, build_record, markdown, render_metrics, summary_lines
 
 CANARY_STEP = "Read the canaries on every node"
-"""The step that `require_canaries` looks for. roles/vault_recovery/tasks/verify.yml records it."""
+"""The step that `require_canaries` looks for. steps/verify.py records it."""
+
+
+def write_metrics(path: str | None, result: dict[str, Any], now: datetime) -> dict[str, Any]:
+    """Write the metrics of the record in a result of `Recovery.end`. Return the result, with any warning."""
+    try:
+        if path:
+            textfile.write(path, render_metrics(result["record"], now.timestamp()))
+    except FileError as error:
+        # The record is already written, and a missing annotation must not fail a recovery.
+        return {**result, "warnings": [*result.get("warnings", []), str(error)]}
+    return result
 
 
 class Recovery:
@@ -115,14 +127,7 @@ class Recovery:
         """Record a step that ends now. Raises FileError."""
         journal = self._journal(now)
         if self.writes:
-            new_facts = dict(facts)
-            if "secrets" in new_facts:
-                canaries = new_facts["secrets"] or []
-                readable = bool(canaries) and all(canary.get("readable") for canary in canaries)
-                new_facts["readable_at"] = now.isoformat(timespec="milliseconds") if readable else None
-            if new_facts:
-                journal.record_facts(**new_facts)
-            journal.add(name, detail, now)
+            journal.add(name, detail, now, facts)
         return {"changed": self.writes, "journal": journal.data}
 
     def end(

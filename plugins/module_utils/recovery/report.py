@@ -225,6 +225,8 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     not_tolerant = ": ".join(["NO", *(step["detail"]["problem"] for step in _find_problem_steps(record)[-1:])])
     redundant = {None: "not known", True: "yes", False: not_tolerant}[record["redundant"]]
     rows.append(("Tolerates the loss of a node", redundant))
+    if any(step["detail"].get("forced") for step in record["steps"]):
+        rows.append(("Forced restore", "yes, so the server has not checked the snapshot with its seal"))
     if not record["secrets"]:
         placeholder = (
             "NONE: list canary secrets in vault_recovery_canaries" if record["status"] == RECOVERED else "none yet"
@@ -248,11 +250,11 @@ def summary_lines(record: RecoveryRecord) -> list[str]:
     for step in record["steps"]:
         name = step["name"] if record["runs"] == 1 else f"{step['name']} (run {step['run']})"
         lines.append(f"{name:<{width}} {step['seconds']:>8.1f}")
-    lines.append("")
-    for secret in record["secrets"]:
-        state = "readable" if secret["readable"] else f"NOT READABLE: {secret['problem']}"
-        lines.append(f"{secret['path']} at {secret['node']}: {state}")
-    lines.append("")
+    for path in dict.fromkeys(secret["path"] for secret in record["secrets"]):
+        reads = [secret for secret in record["secrets"] if secret["path"] == path]
+        if nodes := ", ".join(secret["node"] for secret in reads if secret["readable"]):
+            lines.append(f"{path} at {nodes}: readable")
+        lines += [f"{path} at {one['node']}: NOT READABLE: {one['problem']}" for one in reads if not one["readable"]]
     lines += [f"{name}: {value}" for name, value in _build_verdict_rows(record)]
     return [escape_line(" ".join(line.splitlines())) for line in lines]
 

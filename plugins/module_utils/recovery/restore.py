@@ -61,9 +61,7 @@ class RestoreResult:
 def check_lock(lock: dict[str, Any] | None) -> None:
     """Raise FileError if the ansible-playbook process holding the lock has exited. Its modules may still be running."""
     if lock and not is_alive(Path(lock["path"]), lock["holder"]):
-        raise FileError(
-            "Cannot restore: the ansible-playbook process that started this restore has ended. No snapshot was sent."
-        )
+        raise FileError("Cannot continue: the ansible-playbook process that started this recovery has ended.")
 
 
 def verify_expected(path: Path, sha256: str | None) -> SnapshotInfo:
@@ -266,7 +264,7 @@ def restore(
             )
             failure = VaultApiError(f"{start}: {error}{hint}", error.status, error.errors)
             raise mark_unchanged(
-                failure.with_code(Code.OTHER_SEAL_KEY if needs_force else failure.code), is_refused
+                failure.with_code(Code.OTHER_SEAL_KEY if needs_force else failure.cause), is_refused
             ) from error
         except (VaultRateLimitError, VaultPermissionError, VaultAuthError) as error:
             raise mark_unchanged(type(error)(f"The leader refused the snapshot: {error}")) from error

@@ -263,7 +263,7 @@ def wait_for(
                 f"{'; '.join(state.waiting_for).rstrip('.')}. {advice}"
             )
             error.fields = {"missed_keys": stale or any(node.http_status == CANNOT_DECRYPT for node in state.nodes)}
-            raise error.with_code(error.code or Code.NOT_SERVING)
+            raise error.with_code(error.cause or Code.NOT_SERVING)
         sleep(interval)
 
 

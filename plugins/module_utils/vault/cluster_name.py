@@ -24,6 +24,11 @@ from .health import NodeHealth
 _GENERATED = re.compile(r"vault-cluster-[0-9a-f]{8}")
 
 
+def is_generated(name: str | None) -> bool:
+    """Return whether the server has generated the name, because its configuration has no ``cluster_name``."""
+    return bool(_GENERATED.fullmatch(name or ""))
+
+
 def choose_name(names: Iterable[str | None]) -> str | None:
     """Return the name that most nodes of one cluster report. In a tie, return the first of these names."""
     return next((name for name, _count in Counter(filter(None, names)).most_common(1)), None)
@@ -32,7 +37,7 @@ def choose_name(names: Iterable[str | None]) -> str | None:
 def list_stale_names(nodes: Sequence[NodeHealth]) -> list[str]:
     """Return a message with the remedy if the nodes of one cluster report different generated names."""
     names = {node.cluster_name for node in nodes if node.cluster_name}
-    if len(names) < 2 or not any(map(_GENERATED.fullmatch, names)):
+    if len(names) < 2 or not any(map(is_generated, names)):
         return []
     message = (
         f"The nodes report different cluster names ({', '.join(sorted(names))}), so new snapshots can get the wrong "
@@ -43,7 +48,7 @@ def list_stale_names(nodes: Sequence[NodeHealth]) -> list[str]:
 
 def read_cluster_name(client: VaultClient, health: NodeHealth) -> str | None:
     """Return the name of the node's cluster. Compare a generated name with the other nodes, if they can be queried."""
-    if not _GENERATED.fullmatch(health.cluster_name or ""):
+    if not is_generated(health.cluster_name):
         return health.cluster_name
     names = [health.cluster_name]
     for url in _list_other_nodes(client, health):

@@ -5,13 +5,39 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 
 from ..base.errors import CustodesError, VaultConfigError, VaultUnreachableError
 from .client import VaultClient
 from .cluster import read_cluster, wait_for
+from .connection import Connection
 from .operator import unseal
 from .statefulset import StatefulSet
+
+
+def restart_statefulset(
+    statefulset: StatefulSet,
+    connect: Callable[[str], Connection],
+    nodes: Sequence[str],
+    goal: str,
+    key_shares: Sequence[str],
+    timeout: float,
+    writes: bool = True,
+) -> list[str]:
+    """Restart the pods of these nodes, or all pods. Return their names in the order of the restart."""
+    statefulset.check_restartable()
+    listed = {statefulset.find_pod(url): url for url in nodes or statefulset.urls.values()}
+    clients = {
+        pod: VaultClient(replace(connect(url), kubernetes=statefulset.options))
+        for pod, url in {**statefulset.urls, **listed}.items()
+        # The health of the cluster includes the pods that are not restarted.
+        if pod in listed or goal == "serving"
+    }
+    order = [pod for pod in plan_restart(clients, goal, key_shares) if pod in listed]
+    if writes:
+        restart_pods(statefulset, clients, order, goal, key_shares, timeout)
+    return order
 
 
 def plan_restart(clients: Mapping[str, VaultClient], goal: str, key_shares: Sequence[str]) -> list[str]:

@@ -77,14 +77,14 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
             path, False, problem=f"The response for {path} at {client.connection.url} is invalid: {error}."
         )
     except (VaultPermissionError, VaultProxyError) as error:
-        return SecretCheck(path, False, problem=str(error), code=error.code)
+        return SecretCheck(path, False, problem=str(error), code=error.cause)
     except VaultApiError as error:
         if error.status == 307:
             # The secret is not the problem: the standby has no connection to the leader yet, as happens after startup.
             raise
         if error.status == 404 and NO_BACKEND not in str(error):
             return SecretCheck(path, False, problem=f"The secret {path} does not exist at {client.connection.url}.")
-        return SecretCheck(path, False, problem=str(error), code=error.code)
+        return SecretCheck(path, False, problem=str(error), code=error.cause)
     data = response.get("data") or {}
     version = None
     if kv2:

@@ -9,11 +9,16 @@ format were not tested with a server.
 
 from __future__ import annotations
 
+import os
 import re
+import shlex
+import shutil
+import subprocess
 from contextlib import suppress
 
 from ..base.command_output import hide_arguments
-from ..base.redaction import HIDDEN, Redactor, hide_in_file
+from ..base.errors import ConfigError
+from ..base.redaction import HIDDEN, Redactor, describe_command, hide_in_file
 from ..base.untrusted import load_json, sanitize
 
 _CAUSES = (
@@ -62,6 +67,29 @@ _SECRETS = re.compile(
 _RECORD = re.compile(r"\[(?:ERROR|WARN|INFO|DEBUG|TRACE)\] .*")
 _SERVER_ERROR = re.compile(r"\[(ERROR|WARN)\] +(core|audit|storage|seal|failed to unseal)\b")
 _REQUEST_PATH = re.compile(r'\b(?:request_)?path=(?:"(?:[^"\\]|\\.)*"|\S*)')
+
+
+def search_log(command: str) -> dict[str, str]:
+    """Run a command that prints a server's log, without a shell. Return `find_cause`. Raises ConfigError."""
+    try:
+        argv = [os.path.expanduser(os.path.expandvars(word)) for word in shlex.split(command)] or [""]
+    except ValueError as error:
+        raise ConfigError(f"Cannot parse the command: {error}. Correct its quotes.") from None
+    failure = f"Cannot run {describe_command(shlex.split(command)[:1])}"
+    if not shutil.which(argv[0]):
+        raise ConfigError(f"{failure}: the program was not found. The command does not run in a shell.")
+    try:
+        # pylint: disable-next=ansible-bad-function
+        process = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, check=False, timeout=120)
+    except OSError as error:
+        raise ConfigError(f"{failure}: {error.strerror}.") from None
+    except subprocess.TimeoutExpired:
+        raise ConfigError(f"{failure}: it did not end within 120 s. It must print the log, not follow it.") from None
+    output, errors = (stream.decode(errors="replace") for stream in (process.stdout, process.stderr))
+    if process.returncode or not (output + errors).strip():
+        reason = hide_credentials(Redactor({"command": command}).text(errors)) or "no message"
+        raise ConfigError(f"The command printed no log (exit code {process.returncode}: {reason}).")
+    return find_cause(output + errors)
 
 
 def find_cause(log: str) -> dict[str, str]:

@@ -1,7 +1,6 @@
 ---
 # API addresses of the nodes. By default, the pods in vault_recovery_kubernetes, or vault_api_addr of every host in the inventory group `vault`.
-vault_recovery_nodes: >-
-  {{ __vault_recovery_pod_urls or groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | list }}
+vault_recovery_nodes: []
 # StatefulSet that runs the nodes, such as {namespace: vault, statefulset: vault}. The playbook then reaches the nodes with kubectl.
 vault_recovery_kubernetes: {}
 # Name that the certificate of every node must have, if it does not have the host name of the node.
@@ -31,9 +30,8 @@ vault_recovery_allow_other_product: false
 # Set to true to restore even if OpenBao would remove audit devices that have no audit stanza in the node configuration.
 vault_recovery_allow_audit_removal: false
 # Address of the cluster that holds the key of a transit seal. The preflight checks that this cluster is unsealed.
-vault_recovery_transit_url: >-
-  {{ __vault_recovery_node_hosts | map('extract', hostvars) | selectattr('vault_server_seal_type', 'defined')
-  | selectattr('vault_server_seal_type', '==', 'transit') | map(attribute='vault_server_seal_options.address', default='') | first | default('') }}
+# By default, the address in vault_server_seal_options of the nodes. An empty string skips the check.
+vault_recovery_transit_url: null
 
 # Name of the cluster whose data may be replaced. Setting it confirms that you want to replace that data.
 vault_recovery_confirm: ""
@@ -76,8 +74,7 @@ vault_recovery_lock_path: /run/vault-recovery.lock
 # ID of another recovery whose locks you want to take over. Set it only if you know that the other recovery's
 # ansible-playbook process is no longer running.
 vault_recovery_force_unlock: ""
-# Commands that restart Vault on all nodes after the restore, if necessary. They run as root. Host variables override
-# them.
+# Commands that stop and start Vault on a node. They run as root. Host variables override them.
 vault_recovery_stop_command: systemctl stop {{ __vault_recovery_product }}
 vault_recovery_start_command: systemctl start {{ __vault_recovery_product }}
 # Vault's data directory. The preflight checks its free space on nodes that are hosts of the inventory group `vault`.
@@ -93,3 +90,5 @@ vault_recovery_service: "{{ __vault_recovery_product }}"
 # Command that prints the server log, if you do not use journalctl. It runs on each node, or on the controller if the
 # nodes are not in the inventory.
 vault_recovery_log_command: ""
+# Set by the role dr_drill, which recovers an isolated copy: hosts, directory, lock_id and rto.
+vault_recovery_drill: {}

@@ -3,14 +3,13 @@ argument_specs:
   main:
     short_description: Run the steps of a Vault recovery
     description:
-      - This entry point always fails, because only a playbook can run the steps of this role. All other entry points have the
-        same options.
+      - This entry point always fails, because only a playbook can run the steps of this role.
     options: {}
   begin:
-    short_description: Lock the recovery directory and start the journal
+    short_description: Start a recovery and choose the snapshot
     description:
-      - Each step has its own task file. C(playbooks/recover-vault.yml) runs them in the right order.
-    options: &options
+      - Each of the seven steps has its own task file, and all use these options. C(playbooks/recover-vault.yml) runs them in order.
+    options:
       vault_recovery_nodes:
         description: API addresses of all nodes. The default is C(vault_api_addr) of each host in the inventory group
           C(vault).
@@ -189,7 +188,8 @@ argument_specs:
         default: ""
       vault_recovery_stop_command:
         description:
-          - Command that stops Vault on a node. If the restore requires a restart, the command runs on all nodes, with C(become).
+          - Command that stops Vault on a node. It runs with C(become). The playbook stops all empty nodes but the first,
+            restores on that node, and restarts it.
             Each address in O(vault_recovery_nodes) must be the C(vault_api_addr) of a host in the C(vault) inventory
             group.
           - The default is C(systemctl stop vault) or C(systemctl stop openbao).
@@ -199,7 +199,8 @@ argument_specs:
           C(systemctl start openbao).
         type: str
       vault_recovery_data_path:
-        description: Vault's data directory on the nodes. The preflight checks its free space. The default is C(/opt/vault/data), or
+        description: Vault's data directory, if the preflight cannot find it in the running server. The preflight checks its free space.
+          The default is C(/opt/vault/data), or
           C(/opt/openbao/data) if C(vault_product) is V(openbao).
         type: str
       vault_recovery_allow_audit_removal:
@@ -236,71 +237,9 @@ argument_specs:
           controller if the nodes are not in the inventory.
         type: str
         default: ""
-  find_pods:
-    short_description: Find the pods if Vault runs in Kubernetes
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  check_risks:
-    short_description: Check that the nodes meet the requirements of the snapshot
-    description: A step of the rehearsal in C(playbooks/dr_drill.yml).
-    options: *options
-  lock:
-    short_description: Lock the nodes for this recovery
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  check_locks:
-    short_description: Fail if another controller is recovering this cluster
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  unlock:
-    short_description: Unlock the nodes
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  choose_snapshot:
-    short_description: Choose the snapshot
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  preflight:
-    short_description: Check the cluster and plan the recovery
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  plan:
-    short_description: Plan the recovery without prompting or writing a recovery record
-    description: A step of the rehearsal in C(playbooks/dr_drill.yml).
-    options: *options
-  initialize:
-    short_description: Initialize a temporary cluster
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  safety_snapshot:
-    short_description: Take a safety snapshot of the cluster to replace
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  restore:
-    short_description: Restore the snapshot
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  restart:
-    short_description: Restart Vault on all nodes if the restore requires it
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  unseal:
-    short_description: Unseal every node
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  verify:
-    short_description: Read the canaries on every node
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  finish:
-    short_description: Write the recovery record
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  fail:
-    short_description: Write the record of a failed recovery
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
-  revoke:
-    short_description: Revoke the root tokens that the recovery generated
-    description: A step of C(playbooks/recover-vault.yml).
-    options: *options
+      vault_recovery_drill:
+        description:
+          - Set by the role C(dr_drill), with C(hosts), C(directory), C(lock_id) and C(rto). The recovery then restores an
+            isolated copy on these hosts, and ignores the options that point to the production cluster.
+        type: dict
+        default: {}

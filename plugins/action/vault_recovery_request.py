@@ -1,0 +1,85 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Perform an operation that a recovery has requested on a host, and return the answer."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.plugins.action import ActionBase
+from ansible_collections.custodes.security_dr.plugins.action import hidden_command
+
+_MODULES = {
+    "inspect": ("vault_recovery_node_inspect", ("lock_path", "data_path", "service")),
+    "query": ("vault_origin_info", ()),
+    "read_log": ("vault_server_log_info", ()),
+    "set_aside": ("vault_raft_data_backup", ()),
+}
+"""The module of an operation, and the host's settings that the module needs."""
+SPEC: dict[str, dict[str, Any]] = {
+    "name": {"type": "str", "required": True, "choices": [*_MODULES, "stop", "start", "unlock"]},
+    "options": {"type": "dict", "default": {}},
+    "host": {"type": "dict", "required": True},
+}
+_CHECK_UNIT = """
+state=$(systemctl show --property=LoadState -- {unit}) || exit
+[ "$state" != LoadState=not-found ] || {{ echo "systemd has no unit {unit}."; exit 1; }}
+[ "$(id -u)" = 0 ] || command -v pkcheck >/dev/null || {{ echo "The user $(id -un) is not root."; exit 1; }}
+"""
+"""Requirements of ``systemctl stop UNIT``. With polkit, a user other than root may be allowed to stop the unit."""
+
+
+class ActionModule(hidden_command.ActionModule):
+    """See the module of the same name for documentation."""
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task. It never fails, because the procedure decides what a problem means."""
+        ActionBase.run(self, tmp, task_vars)
+        args = self.validate_argument_spec(argument_spec=SPEC)[1]
+        name, options, host = args["name"], dict(args["options"]), args["host"]
+        try:
+            result = self._perform(name, options, host, task_vars)
+        except AnsibleError as error:
+            # The host is unreachable, or the password for become is missing.
+            result = {"failed": True, "msg": str(error), "stop_problem": str(error)}
+        answer = {
+            key: value for key, value in result.items() if key not in ("failed", "msg", "exception", "unreachable")
+        }
+        if result.get("failed") or result.get("unreachable"):
+            answer["error"] = str(result.get("msg") or "no message")
+        return {**answer, "failed": False, "changed": bool(result.get("changed")) and not self._task.check_mode}
+
+    def _perform(
+        self, name: str, options: dict[str, Any], host: dict[str, Any], task_vars: dict[str, Any] | None
+    ) -> dict[str, Any]:
+        if name in ("stop", "start"):
+            return self.run_hidden(str(host[f"{name}_command"]).strip() or "false")
+        if name == "unlock":
+            # The file has the ID of this recovery as its name, so this cannot remove the lock of another recovery.
+            lock, file = (shlex.quote(path) for path in (host["lock_path"], f"{host['lock_path']}/{options['id']}"))
+            return self.run_hidden(f"rm -f {file} && rmdir {lock}")
+        extra = {"stop_problem": self._check_stop(str(host["stop_command"]).strip())} if name == "inspect" else {}
+        if name == "read_log":
+            journal = f"journalctl --quiet --output=cat --lines=5000 --unit={shlex.quote(host['service'])}"
+            options["command"] = host["log_command"] or journal
+        if name == "set_aside":
+            options["move"] = True
+        module, settings = _MODULES[name]
+        options = {
+            key: value
+            for key, value in {**options, **{key: host[key] for key in settings}}.items()
+            if value not in (None, "")
+        }
+        return {**self._execute_module(f"custodes.security_dr.{module}", options, task_vars=task_vars), **extra}
+
+    def _check_stop(self, command: str) -> str:
+        """Return why the stop command cannot work, without running it. Of another command, only the login is known."""
+        if not command:
+            return "vault_recovery_stop_command is empty."
+        unit = re.fullmatch(r"systemctl stop (\w[\w@.-]*)", command)
+        return str(self.run_hidden(_CHECK_UNIT.format(unit=unit[1]) if unit else "true").get("msg", ""))

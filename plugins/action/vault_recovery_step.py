@@ -1,0 +1,146 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run steps of a recovery on the controller. The procedure is in module_utils/recovery/procedure.py."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Mapping
+from dataclasses import fields
+from pathlib import Path
+from typing import Any
+from urllib.request import getproxies_environment
+
+from ansible.module_utils.basic import missing_required_lib
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.context import Terminal, hide_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import (
+    Host,
+    Settings,
+    refuse_strings,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
+
+SPEC: dict[str, dict[str, Any]] = {
+    "options": {"type": "dict", "required": True},
+    "through": {"type": "int"},
+    "previous": {"type": "dict"},
+    "answers": {"type": "list", "elements": "dict", "default": []},
+}
+_TYPES: dict[str, dict[str, Any]] = {
+    **{name: {"type": name} for name in ("str", "bool", "int", "float")},
+    "list[str]": {"type": "list", "elements": "str"},
+    "list[dict[str, Any]]": {"type": "list", "elements": "dict"},
+    "dict[str, Any]": {"type": "dict"},
+    "dict[str, str]": {"type": "dict"},
+    "str | None": {"type": "str"},
+}
+_OPTIONS = {
+    **{field.name: _TYPES[str(field.type)] for field in fields(Settings) if field.type in _TYPES},
+    "kubernetes": PODS_SPEC,
+    "drill": {"type": "dict"},
+}
+"""Converts the variables, which -e NAME=VALUE sets as strings. The role's argument spec has validated them."""
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        args = self.validate_argument_spec(argument_spec=SPEC)[1]
+        previous, terminal = args["previous"], Terminal(Display().display, Display().warning)
+        if HVAC_IMPORT_ERROR is not None:
+            return {"failed": True, "msg": missing_required_lib("hvac")}
+        if previous and previous.get("ended"):
+            return {**previous, "changed": False, "skipped": True}
+        self._apply_environment()
+        settings = Settings(directory="")
+        try:
+            settings = read_settings(args["options"], task_vars or {})
+            if previous is None:
+                context = procedure.start(settings, terminal, self._task.check_mode)
+            else:
+                context = procedure.resume(settings, terminal, previous)
+            through = args["through"] or previous["through"]
+            return procedure.advance(context, through, args["answers"])
+        except CustodesError as error:
+            return {"failed": True, "msg": hide_secrets(settings, str(error)), "error_type": type(error).__name__}
+        except Exception as error:
+            # Ansible prints the message of an unexpected exception without masking anything.
+            error.args = tuple(hide_secrets(settings, item) if isinstance(item, str) else item for item in error.args)
+            raise
+
+    def _apply_environment(self) -> None:
+        """Apply the keyword `environment`, as a module would get it. Each task has its own process."""
+        for variables in self._task.environment or ():
+            os.environ.update({name: str(value) for name, value in self._templar.template(variables).items()})
+        # On macOS, a forked process crashes if it reads the system's proxy settings.
+        if sys.platform == "darwin" and not getproxies_environment():
+            os.environ["no_proxy"] = "*"
+
+
+def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> Settings:
+    """Return the settings from the role's variables and the inventory. Raises RecoveryError."""
+    refuse_strings(options)
+    result = ArgumentSpecValidator(_OPTIONS).validate(
+        {name: value for name, value in options.items() if value not in (None, {})}
+    )
+    if result.error_messages:
+        raise RecoveryError(f"Cannot start the recovery: {'; '.join(result.error_messages)}. Nothing was changed.")
+    values = {name: value for name, value in result.validated_parameters.items() if value is not None}
+    drill, store = values.pop("drill", None), values.get("store")
+    values["store"], *values["other_stores"] = map(_convert_store, [store or {}, *values.get("other_stores", ())])
+    values["auth"] = {name: _convert_login(name, value) for name, value in values.get("auth", {}).items()}
+    values["tls_server_name"] = values.get("tls_server_name") or read_variable(os.environ, "TLS_SERVER_NAME") or ""
+    snapshot = values.get("snapshot", "")
+    is_path = "/" in snapshot or not (store or snapshot in ("latest", "previous"))
+    try:
+        for name in ("directory", "ca_cert", "metrics_file", *(["snapshot"] if is_path else [])):
+            values[name] = controller_path(values.get(name, ""))
+        if pods := values.get("kubernetes"):
+            # KUBECONFIG may also be a list of files, which only kubectl can merge.
+            default = "" if ":" in os.environ.get("KUBECONFIG", "") else os.environ.get("KUBECONFIG", "")
+            pods["kubeconfig"] = controller_path(pods["kubeconfig"] or default) or None
+    except ValueError as error:
+        raise RecoveryError(f"{error} Nothing was changed.") from None
+    hosts = [_read_host(name, variables) for name in variables["groups"].get("vault", ())]
+    settings = Settings(**values, hosts=hosts, production=hosts)
+    if not drill:
+        return settings
+    hosts = [_read_host(name, variables) for name in drill["hosts"]]
+    return settings.for_drill(hosts, controller_path(drill["directory"]), str(drill["lock_id"]), float(drill["rto"]))
+
+
+def _convert_store(store: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a store with converted options. An invalid store stays unchanged, because `open_store` explains it."""
+    result = ArgumentSpecValidator(STORES_SPEC).validate({"stores": [dict(store)]})
+    converted = store if result.error_messages else result.validated_parameters["stores"][0]
+    return {name: converted[name] for name in store}
+
+
+def _convert_login(name: str, value: object) -> object:
+    if value is None:
+        return None
+    return str(Path(str(value)).expanduser()) if name.endswith(("_path", "_public_key", "_private_key")) else str(value)
+
+
+def _read_host(name: str, variables: Mapping[str, Any]) -> Host:
+    host = variables["hostvars"][name]
+    seal = host.get("vault_server_seal_options") if host.get("vault_server_seal_type") == "transit" else None
+    url, product = (str(host.get(variable) or "") for variable in ("vault_api_addr", "vault_product"))
+    return Host(name, url.rstrip("/"), product, str((seal or {}).get("address") or ""))

@@ -1,0 +1,213 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run a recovery: observe the nodes, decide the next step, run it, and write the journal.
+
+A step that needs a host or the operator becomes a request. The playbook performs it, and calls `advance` again.
+Resuming is not a special case: each run starts at the first step, with the facts of the runs before it.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any
+
+from ..base.errors import CustodesError, FileError, RecoveryError
+from ..base.files import explain
+from ..base.playbook_lock import current_holder, is_held
+from ..vault.addresses import spelled_as
+from ..vault.statefulset import open_statefulset
+from .context import Context, Terminal
+from .decide import decide
+from .journal import Journal
+from .process import Recovery
+from .settings import Settings, needs_age_key
+from .state import Operation, Request, Run, Step
+from .steps import end, hosts, prepare, restore, verify
+
+_STEPS: dict[Step, Callable[[Context], None]] = {
+    Step.CHOOSE: prepare.choose,
+    Step.INSPECT: hosts.note_inspection,
+    Step.LOCK: prepare.lock,
+    Step.START_DOWN: hosts.note_start,
+    Step.INSPECT_AGAIN: hosts.note_inspection,
+    Step.PLAN: prepare.plan,
+    Step.QUERY_ORIGIN: prepare.note_origin,
+    Step.CHECK_RISKS: prepare.check_risks,
+    Step.SET_ASIDE: hosts.note_set_aside,
+    Step.DISCARD: end.discard,
+    Step.STOP_OTHERS: hosts.note_stop,
+    Step.INITIALIZE: restore.initialize,
+    Step.SAFETY_SNAPSHOT: restore.take_safety_snapshot,
+    Step.RESTORE: restore.restore,
+    Step.RESTART: hosts.note_restart,
+    Step.JOIN: verify.join,
+    Step.READ_CANARIES: verify.read_canaries,
+    Step.REPAIR: hosts.note_restart,
+    Step.JOIN_AGAIN: verify.join_again,
+    Step.READ_AGAIN: verify.read_again,
+    Step.ISSUE_CREDENTIALS: verify.issue_credentials,
+    Step.POSTCHECK: verify.postcheck,
+    Step.WAIT_REDUNDANT: verify.wait_redundant,
+    Step.FINISH: end.finish,
+    Step.READ_LOGS: end.note_logs,
+    Step.FAIL: end.fail,
+}
+_ON_HOSTS: dict[Step, tuple[str, Callable[[Context], list[Operation]]]] = {
+    Step.INSPECT: ("Lock and inspect the nodes", hosts.request_inspection),
+    Step.START_DOWN: ("Start the nodes that are down", hosts.request_start),
+    Step.INSPECT_AGAIN: ("Inspect the started nodes", hosts.request_inspection),
+    Step.QUERY_ORIGIN: ("Query the source cluster again", prepare.request_origin),
+    Step.SET_ASIDE: ("Set the data of the interrupted run aside", hosts.request_set_aside),
+    Step.STOP_OTHERS: ("Stop the other nodes, which are empty", hosts.request_stop),
+    Step.RESTART: ("Restart the nodes", hosts.request_restart),
+    Step.REPAIR: ("Restart the nodes to repair one of them", hosts.request_restart),
+    Step.READ_LOGS: ("Search the logs for the cause of the failure", end.request_logs),
+}
+"""Title and operations of each step that can need hosts. Its function in _STEPS then gets the answers."""
+_PROMPTS: dict[Step, Callable[[Settings], object]] = {
+    Step.ASK_AGE_KEY: lambda settings: settings.typed_age_identity,
+    Step.ASK_KEY_SHARES: lambda settings: settings.typed_key_shares,
+}
+
+
+def start(settings: Settings, terminal: Terminal, check_mode: bool = False) -> Context:
+    """Lock the directory, and start a run of a new or an interrupted recovery. Raises CustodesError."""
+    settings.check()
+    kubernetes, members = None, [host.url for host in settings.hosts]
+    if settings.kubernetes:
+        statefulset = open_statefulset(settings.kubernetes)
+        statefulset.check_recoverable()
+        kubernetes, members = dict(statefulset.options), list(statefulset.urls.values())
+        terminal.say(f"StatefulSet: {', '.join(f'{name} {value}' for name, value in kubernetes.items() if value)}")
+    nodes = [url.rstrip("/") for url in settings.nodes or members]
+    members = spelled_as(members, nodes)
+    # If the nodes are listed, the inventory may describe another cluster.
+    names = {} if kubernetes else dict(zip(members, (host.name for host in settings.hosts)))
+    directory = Path(settings.directory)
+    started = Recovery(directory, not check_mode).start(nodes, datetime.now(timezone.utc), settings.lock_id)
+    run: Run = {
+        "step": Step.START.code,
+        "check_mode": check_mode,
+        "drill": settings.drill,
+        "resumed": started["resumed"],
+        "holder": started["holder"],
+        "lock": started.get("lock"),
+        "hosts": {url: names[url] for url in nodes if url in names},
+        "excluded": [url for url in members if url and url not in nodes],
+        "kubernetes": kubernetes,
+        "locks": [],
+        "asks_age_key": settings.from_store and any(map(needs_age_key, settings.stores)),
+    }
+    context = Context(settings, Journal(directory, started["journal"], not check_mode), terminal)
+    context.state["run"] = run
+    context.save({"nodes": nodes})
+    return context
+
+
+def resume(settings: Settings, terminal: Terminal, previous: Mapping[str, Any]) -> Context:
+    """Continue the run that has returned `previous`. Raises CustodesError."""
+    directory = Path(settings.directory)
+    # Check mode writes no file, so the result carries the journal.
+    if "journal" in previous:
+        return Context(settings, Journal(directory, previous["journal"], writes=False), terminal)
+    journal = Journal.load(directory) if previous and is_held(directory, current_holder(), "recovery") else None
+    if journal is None or "run" not in journal.data:
+        raise RecoveryError(
+            "Cannot continue the recovery: this run has not started it, because steps were skipped (--tags, "
+            "--skip-tags, --start-at-task). Nothing was changed. Run the playbook again without these options."
+        )
+    return Context(settings, journal, terminal)
+
+
+def advance(context: Context, through: int, answers: Sequence[Mapping[str, Any]] = ()) -> dict[str, Any]:
+    """Run steps until the playbook's step `through` is finished, or until a step needs the playbook.
+
+    Args:
+        answers: results of the operations of the last request, each with its operation in ``item``.
+
+    Returns:
+        The result of the action vault_recovery_step. A failed step is a result, too.
+
+    Raises:
+        FileError: the journal cannot be written, or ansible-playbook has ended.
+    """
+    run, changed = context.run, False
+    with context.cleanup:
+        while not context.outcome.get("ended"):
+            request = run.get("request")
+            step = Step.of(request["step"]) if request else decide(context.state, context.observe())
+            if step is None:
+                break
+            try:
+                if not _is_ready(context, step, answers, through):
+                    break
+                if step in _STEPS:
+                    _STEPS[step](context)
+                run["step"], changed = step.code, changed or step.number in (3, 4, 5)
+            except (CustodesError, OSError) as error:
+                _note_failure(context, step, error)
+            run["request"] = None
+            if not context.outcome.get("ended"):
+                context.save()
+    return {**_describe(context, through), "changed": changed}
+
+
+def _is_ready(context: Context, step: Step, answers: Sequence[Mapping[str, Any]], through: int) -> bool:
+    """Return whether the step can run now. If it needs the playbook first, save its request."""
+    run, context.answers = context.run, []
+    if request := run.get("request"):
+        if step in _PROMPTS:
+            return _PROMPTS[step](context.settings) is not None
+        expected = request["operations"]
+        context.answers = [dict(one) for one in answers if one["item"]["request"] == expected[0]["request"]]
+        return len(context.answers) == len(expected)
+    if step in _PROMPTS:
+        request = Request(step=step.code, task=step.code, title="", operations=[])
+    elif step in _ON_HOSTS and (operations := _ON_HOSTS[step][1](context)):
+        # The ID distinguishes the answers from those to the previous request, which the playbook still has.
+        request_id = secrets.token_hex(4)
+        for operation in operations:
+            operation["request"] = request_id
+        request = Request(step=step.code, task="on_hosts", title=_ON_HOSTS[step][0], operations=operations)
+    else:
+        return step.number <= through
+    run["request"] = request
+    context.save()
+    return False
+
+
+def _note_failure(context: Context, step: Step, error: CustodesError | OSError) -> None:
+    if isinstance(error, OSError):
+        error = FileError(f"Cannot use {error.filename or 'a file'}: {explain(error)}.")
+    if "failure" in context.run:
+        raise RecoveryError(f"{context.run['failure']['message']} Then the report failed, too: {error}") from error
+    context.run["failure"] = end.note_failure(context, step, error)
+    context.run["step"] = step.code
+    if context.run["failure"]["needs_logs"]:
+        context.warn(f"Step {step.number} has failed. The playbook reads the logs, and then reports the error.")
+
+
+def _describe(context: Context, through: int) -> dict[str, Any]:
+    run, settings = context.run, context.settings
+    locked = [lock["item"] for lock in run["locks"] if lock.get("locked") and not run["kubernetes"]]
+    # A run that resumes a recovery may leave out nodes that an earlier run has locked.
+    left_out = [host.name for host in settings.hosts if run["resumed"] and host.name not in run["hosts"].values()]
+    unlock = [] if run["check_mode"] or run["kubernetes"] or end.keeps_locks(context) else [*locked, *left_out]
+    result = {"ended": False, "unlock": unlock, "lock_id": run["holder"]["id"], **context.outcome}
+    if result.get("failed"):
+        return result
+    request = None if result["ended"] else run.get("request")
+    product = next((host.product for host in settings.hosts[:1]), "") or context.state.get("product") or "vault"
+    result |= {
+        "request": request or {"step": "", "task": "on_hosts", "title": "No node needs a command", "operations": []},
+        "again": bool(request and Step.of(request["step"]).number <= through),
+        "through": through,
+        "product": product.lower(),
+        "action": context.plan.get("action"),
+    }
+    return {**result, "journal": context.journal.data} if run["check_mode"] and not result["ended"] else result

@@ -1,0 +1,198 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The options of a recovery. Each has the name of a variable of the role vault_recovery, without the prefix."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple
+
+from ..base.errors import RecoveryError
+from ..base.redaction import hide_url
+from .risks import STOPPING_RISKS
+
+AUTH_OPTIONS = (
+    *("auth_method", "mount_point", "token", "token_path", "token_file", "role_id", "secret_id", "username"),
+    *("password", "jwt", "cert_auth_public_key", "cert_auth_private_key", "aws_profile", "aws_access_key"),
+    *("aws_secret_key", "aws_security_token", "aws_iam_server_id", "region", "namespace"),
+)
+_LISTS = ("nodes", "key_shares", "target_key_shares", "canaries", "dynamic_canaries")
+"""Options for which a string is an error, because an item may contain a comma."""
+
+
+class Host(NamedTuple):
+    """An inventory host, with its variables vault_api_addr and vault_product, and the address of its transit seal."""
+
+    name: str
+    url: str
+    product: str = ""
+    transit_url: str = ""
+
+
+@dataclass(frozen=True, repr=False)
+class Settings:
+    """See roles/vault_recovery/meta/argument_specs.yml. Paths are absolute.
+
+    Attributes:
+        hosts: the hosts that may run the nodes.
+        production: the hosts of the group ``vault``, on which the source cluster may still run.
+        drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
+        lock_id: ID of the locks on the nodes. By default, the journal has it.
+        typed_key_shares, typed_age_identity: the operator's answers to the prompts. None until the prompt.
+    """
+
+    directory: str
+    snapshot: str = ""
+    nodes: list[str] = field(default_factory=list)
+    hosts: list[Host] = field(default_factory=list)
+    production: list[Host] = field(default_factory=list)
+    kubernetes: dict[str, Any] = field(default_factory=dict)
+    tls_server_name: str = ""
+    resolve: dict[str, str] = field(default_factory=dict)
+    ca_cert: str = ""
+    namespace: str = ""
+    store: dict[str, Any] = field(default_factory=dict)
+    other_stores: list[dict[str, Any]] = field(default_factory=list)
+    age_identity: str = ""
+    snapshot_candidates: int = 3
+    seal: str = ""
+    allow_other_product: bool = False
+    allow_audit_removal: bool = False
+    transit_url: str | None = None
+    confirm: str = ""
+    origin_isolated: bool = False
+    key_shares: list[str] = field(default_factory=list)
+    auth: dict[str, Any] = field(default_factory=dict)
+    generate_root_enabled: bool = False
+    target_token: str = ""
+    target_key_shares: list[str] = field(default_factory=list)
+    canaries: list[str] = field(default_factory=list)
+    dynamic_canaries: list[str] = field(default_factory=list)
+    rto: float = 900.0
+    rpo: float = 93600.0
+    wait_timeout: float = 120.0
+    redundancy_timeout: float = 120.0
+    metrics_file: str = ""
+    force_unlock: str = ""
+    accept_risks: list[str] = field(default_factory=list)
+    create_directories: list[str] = field(default_factory=list)
+    directory_prefixes: list[str] = field(default_factory=lambda: ["/var/log"])
+    log_command: str = ""
+    drill: bool = False
+    lock_id: str = ""
+    typed_key_shares: str | None = None
+    typed_age_identity: str | None = None
+    versions: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def from_store(self) -> bool:
+        """Whether the snapshot is in a store. A path overrides the store, so one variables file works for both."""
+        return bool(self.store) and "/" not in self.snapshot
+
+    @property
+    def stores(self) -> list[dict[str, Any]]:
+        """All stores. Those that are encrypted and have no private key of their own get the common one."""
+        identity = self.age_identity or self.typed_age_identity
+        stores = [self.store, *self.other_stores]
+        return [{**one, "age_identity": identity} if identity and needs_age_key(one) else one for one in stores]
+
+    @property
+    def shares(self) -> list[str]:
+        """The distinct key shares of the source cluster, from the variable or from the prompt."""
+        return list(dict.fromkeys(self.key_shares or (self.typed_key_shares or "").split()))
+
+    @property
+    def login(self) -> dict[str, Any]:
+        """The login to the restored cluster. A client certificate without an auth method only opens the connection."""
+        return {} if sorted(self.auth) == ["cert_auth_private_key", "cert_auth_public_key"] else self.auth
+
+    @property
+    def accepted_risks(self) -> list[str]:
+        """The kinds of accepted risks. The nodes of a drill cannot reach the databases, so they revoke no leases."""
+        return [kind for kind in ",".join([*self.accept_risks, "leases" if self.drill else ""]).split(",") if kind]
+
+    def for_drill(self, hosts: list[Host], directory: str, lock_id: str, rto: float) -> Settings:
+        """Return the settings for a drill, without any option that points to the production cluster.
+
+        The caller has checked that the hosts cannot reach the source cluster, and deletes the copy afterwards.
+        """
+        return replace(
+            self,
+            drill=True,
+            hosts=hosts,
+            directory=directory,
+            lock_id=lock_id,
+            rto=rto,
+            nodes=[],
+            kubernetes={},
+            tls_server_name="",
+            resolve={},
+            confirm="",
+            metrics_file="",
+            origin_isolated=True,
+            redundancy_timeout=1,
+        )
+
+    def check(self) -> None:
+        """Raise RecoveryError with every mistake in the options."""
+        if mistakes := list(self._find_mistakes()):
+            raise RecoveryError(f"Cannot start the recovery: {' '.join(mistakes)} Nothing was changed.")
+
+    def _find_mistakes(self) -> Iterator[str]:
+        if not self.nodes and not self.kubernetes:
+            if not self.hosts:
+                yield (
+                    "There are no nodes. Use an inventory (-i) with the group 'vault', or list their addresses in "
+                    "vault_recovery_nodes."
+                )
+            if names := ", ".join(host.name for host in self.hosts if not host.url):
+                yield (
+                    f"These hosts of the inventory group 'vault' have no vault_api_addr: {names}. Set vault_api_addr "
+                    "(https://HOST:PORT) for each of them, or list the nodes in vault_recovery_nodes."
+                )
+        # The clients also refuse these addresses, but only after the journal and the locks have stored them.
+        urls = self.nodes or [host.url for host in self.hosts if not self.kubernetes]
+        if invalid := ", ".join(hide_url(url) for url in urls if re.search(r"@|[?#].", url)):
+            yield (
+                f"These addresses have a user name, a password or a query string: {invalid}. Set the address of each "
+                "node to https://HOST:PORT."
+            )
+        if not self.snapshot:
+            yield (
+                "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or set it to "
+                "'latest' and set vault_recovery_store."
+            )
+        if self.snapshot in ("latest", "previous") and not self.store:
+            yield (
+                f"The snapshot '{self.snapshot}' needs vault_recovery_store. Set that variable, or set "
+                "vault_recovery_snapshot to the path of a snapshot or a directory."
+            )
+        if not self.directory:
+            yield "vault_recovery_directory is empty. Set it to a directory on the controller."
+        if unknown := [name for name in self.auth if name not in AUTH_OPTIONS]:
+            # A name without a value, or the text after a colon, may be part of a secret.
+            names = ", ".join(re.split("[:=]", name)[0] for name in unknown if self.auth[name] is not None)
+            yield (
+                f"vault_recovery_auth has unknown options: {names or 'a name without a value'}. Valid options are "
+                f"{', '.join(AUTH_OPTIONS)}."
+            )
+        if kinds := ", ".join(sorted(set(self.accepted_risks) - set(STOPPING_RISKS))):
+            yield f"vault_recovery_accept_risks has unknown kinds: {kinds}. Use {', '.join(STOPPING_RISKS)}."
+
+
+def needs_age_key(store: Mapping[str, Any]) -> bool:
+    """Return whether a store is encrypted and has no private key."""
+    return "age_recipients" in store and "age_identity" not in store
+
+
+def refuse_strings(options: Mapping[str, Any]) -> None:
+    """Raise RecoveryError if a list was set as a string. Call this before the options are converted."""
+    if names := " and ".join(f"vault_recovery_{name}" for name in _LISTS if isinstance(options.get(name), str)):
+        raise RecoveryError(
+            f"Cannot start the recovery: {names} must be a list. -e NAME=VALUE always sets a string, so use a "
+            "variables file or JSON. Nothing was changed."
+        )

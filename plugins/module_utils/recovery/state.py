@@ -1,0 +1,233 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The state of a recovery, as the journal keeps it, and the codes of its steps."""
+
+from __future__ import annotations
+
+from enum import Enum
+from typing import Any, NamedTuple, TypedDict
+
+from ..snapshot.chosen import ChosenSnapshot
+from .record import PostcheckResult
+
+TITLES = {
+    1: "Choose the snapshot",
+    2: "Check the cluster and plan the recovery",
+    3: "Initialize a temporary cluster, or take a safety snapshot",
+    4: "Restore the snapshot",
+    5: "Unseal every node and wait until it serves requests",
+    6: "Read the canaries and wait until the cluster is fault-tolerant",
+    7: "Write the recovery record",
+}
+"""The seven steps that the playbook shows."""
+
+
+class Step(Enum):
+    """A step, with the number of the playbook's step that it belongs to. No run goes back in this list."""
+
+    START = 1, "start"
+    ASK_AGE_KEY = 1, "ask_age_key"
+    CHOOSE = 1, "choose"
+    INSPECT = 2, "inspect"
+    LOCK = 2, "lock"
+    START_DOWN = 2, "start_down"
+    INSPECT_AGAIN = 2, "inspect_again"
+    PLAN = 2, "plan"
+    ASK_KEY_SHARES = 2, "ask_key_shares"
+    QUERY_ORIGIN = 2, "query_origin"
+    CHECK_RISKS = 2, "check_risks"
+    SET_ASIDE = 2, "set_aside"
+    DISCARD = 2, "discard"
+    STOP_OTHERS = 3, "stop_others"
+    INITIALIZE = 3, "initialize"
+    SAFETY_SNAPSHOT = 3, "safety_snapshot"
+    RESTORE = 4, "restore"
+    RESTART = 5, "restart"
+    JOIN = 5, "join"
+    READ_CANARIES = 6, "read_canaries"
+    REPAIR = 6, "repair"
+    JOIN_AGAIN = 6, "join_again"
+    READ_AGAIN = 6, "read_again"
+    ISSUE_CREDENTIALS = 6, "issue_credentials"
+    POSTCHECK = 6, "postcheck"
+    WAIT_REDUNDANT = 6, "wait_redundant"
+    FINISH = 7, "finish"
+    READ_LOGS = 0, "read_logs"
+    FAIL = 0, "fail"
+
+    def __init__(self, number: int, code: str) -> None:
+        self.number = number
+        self.code = code
+
+    @classmethod
+    def of(cls, code: str) -> Step:
+        """Return the step with this code."""
+        return cls[code.upper()]
+
+    def follows(self, other: Step) -> bool:
+        """Return whether this step comes later than the other."""
+        order = list(Step)
+        return order.index(self) > order.index(other)
+
+
+class Restart(Enum):
+    """Why the nodes must restart. The value appears in the record."""
+
+    ONE_NODE = "the other nodes join the restored node"
+    """Without the restart, the node keeps the temporary cluster's Raft keys, and rejects nodes that join."""
+    LATE_JOINER = "a node that was left out joins later"
+    MISSED_KEYS = "a node missed the key change"
+    STALE_NODE = "a node serves outdated data"
+    STANDBY_READS = "standby nodes still serve the old data"
+    TEMPORARY_NAME = "a node still reports the name of the temporary cluster"
+
+
+class Node(NamedTuple):
+    """The answer of a node's sys/health. A node that does not respond is neither `up` nor `empty`."""
+
+    up: bool
+    empty: bool = False
+
+
+class Operation(TypedDict):
+    """A task for the playbook on one host. The action vault_recovery_request performs it."""
+
+    host: str
+    name: str
+    options: dict[str, Any]
+    request: str
+
+
+class Request(TypedDict):
+    """A step that needs hosts or the operator. `task` is the role's task file that performs it."""
+
+    step: str
+    task: str
+    title: str
+    operations: list[Operation]
+
+
+class Failure(TypedDict):
+    """The error that ends a run. `code` is a value of `errors.Code`."""
+
+    step: str
+    message: str
+    code: str | None
+    error_type: str
+    needs_logs: bool
+
+
+class RunPlan(TypedDict, total=False):
+    """The fields of `preflight.Plan` that later steps need, and the number of key shares."""
+
+    action: str
+    product: str | None
+    seal_type: str | None
+    cluster_id: str | None
+    leader: str | None
+    standby_reads: bool
+    set_aside: list[str]
+    key_threshold: int
+
+
+class Run(TypedDict, total=False):
+    """The progress of one run of the playbook. The next run starts with an empty one.
+
+    Attributes:
+        step: code of the last finished step.
+        hosts: inventory host by the address of its node. Empty for pods.
+        excluded: nodes of the cluster that are not part of this recovery, and join later.
+        origin_urls: addresses at which the source cluster may still run.
+        reports: answers to the operation ``inspect``, by host.
+        locks: results of `node_lock.lock_node` or `pods.lock_pods`, each with its host or pod in ``item``.
+        controls: whether the playbook can stop and start every node on its own.
+        repair: name of the `Restart` that a node needs, as found after the restore.
+    """
+
+    step: str
+    request: Request | None
+    failure: Failure
+    check_mode: bool
+    drill: bool
+    resumed: bool
+    holder: dict[str, Any]
+    lock: dict[str, Any] | None
+    store_locked: bool
+    hosts: dict[str, str]
+    excluded: list[str]
+    kubernetes: dict[str, Any] | None
+    origin_urls: list[str]
+    reports: dict[str, dict[str, Any]]
+    locks: list[dict[str, Any]]
+    logs: list[dict[str, Any]]
+    controls: bool
+    asks_age_key: bool
+    asks_key_shares: bool
+    plan: RunPlan
+    safety_key_generation: str | None
+    repair: str | None
+    marker_problem: str
+    canary_code: str | None
+
+
+class State(TypedDict, total=False):
+    """The facts in journal.json. A fact that announces a change is written before that change.
+
+    Attributes:
+        chosen, snapshot: the snapshot of this run, and the snapshot that was sent to the cluster.
+        stopped: empty nodes that this recovery has stopped, or is about to stop.
+        initializing: this recovery has sent, or is about to send, the request that initializes the first node.
+        restore: ``begun``, ``done`` or None.
+        one_node: the restore ran while the other nodes were stopped.
+        restarted: every node has restarted since the restore.
+    """
+
+    nodes: list[str]
+    started_at: str
+    run: Run
+    chosen: ChosenSnapshot
+    checks: list[dict[str, str]]
+    product: str | None
+    server_versions: list[str]
+    risks: list[dict[str, Any]] | None
+    node_problems: list[str]
+    stopped: list[str]
+    initializing: bool | None
+    temporary_cluster_id: str | None
+    temporary_cluster_name: str | None
+    safety_snapshot: str
+    keeps_safety_snapshot: bool
+    snapshot: ChosenSnapshot | None
+    restore: str | None
+    restore_keeps_keys: bool
+    replaced_cluster_id: str | None
+    restored_cluster_id: str | None
+    one_node: bool
+    restarted: bool
+    secrets: list[dict[str, Any]]
+    readable_at: str | None
+    dynamic_canaries: list[str]
+    generate_root_enabled: bool
+    postcheck: PostcheckResult | None
+    redundant: bool | None
+
+
+NEW_NODES: State = {
+    "initializing": None,
+    "temporary_cluster_id": None,
+    "temporary_cluster_name": None,
+    "snapshot": None,
+    "restore": None,
+    "replaced_cluster_id": None,
+    "restored_cluster_id": None,
+    "one_node": False,
+    "restarted": False,
+    "secrets": [],
+    "readable_at": None,
+    "risks": None,
+    "postcheck": None,
+    "redundant": None,
+}
+"""The facts of a recovery that starts over, because the nodes are empty again."""

@@ -1,0 +1,16 @@
+---
+- name: "On the hosts: {{ vault_recovery_result.request.title }}"
+  custodes.security_dr.vault_recovery_request:
+    name: "{{ item.name }}"
+    options: "{{ item.options }}"
+    host: "{{ __vault_recovery_host }}"
+  delegate_to: "{{ item.host }}"
+  # Without this keyword and the interpreter, the task would inherit those of a play on the controller.
+  connection: ssh
+  become: true
+  vars:
+    ansible_python_interpreter: "{{ hostvars[item.host].ansible_python_interpreter | default('auto') }}"
+  loop: "{{ vault_recovery_result.request.operations }}"
+  loop_control:
+    label: "{{ item.name }}"
+  register: __vault_recovery_answers

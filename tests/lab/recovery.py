@@ -1,0 +1,140 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run the procedure of a recovery in this process, against real servers.
+
+This module takes the place of the role: it performs the requests of the procedure on the lab's nodes. A variation of a
+recovery then costs no CPU time for Ansible.
+"""
+
+import json
+import subprocess
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from unittest import mock
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_inspection import inspect_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.directory import (
+    back_up_data,
+    wait_until_closed,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import search_log
+
+from .playbook import Finished, Origin
+
+
+class Killed(BaseException):
+    """Simulates the end of the controller. Raise it in a hook."""
+
+
+@dataclass
+class Recovery:
+    """A recovery that can run repeatedly.
+
+    Attributes:
+        variables: the inventory's variables, by host.
+        typed: the operator's answers, by the name of the prompt's task file.
+    """
+
+    settings: Settings
+    variables: dict[str, dict[str, str]]
+    typed: dict[str, str] = field(default_factory=dict)
+
+    @classmethod
+    def of(cls, origin: Origin, directory: Path, *, hosts=True, **settings):
+        """Return the recovery of a lab cluster with its AppRole. Without `hosts`, it has only the API."""
+        variables = json.loads(origin.inventory.read_text())["vault"]["hosts"] if hosts else {}
+        inventory = [Host(name, host["vault_api_addr"]) for name, host in variables.items()]
+        login = origin.seed.recovery
+        defaults = Settings(
+            directory=str(directory / "recovery"),
+            snapshot=str(origin.snapshots),
+            nodes=[] if hosts else origin.cluster.addresses,
+            hosts=inventory,
+            production=inventory,
+            ca_cert=str(origin.cluster.ca_file),
+            key_shares=list(origin.keys[: origin.threshold]),
+            auth={"auth_method": "approle", "role_id": login.role_id, "secret_id": login.secret_id},
+            generate_root_enabled=origin.cluster.opens_generate_root,
+            canaries=[origin.seed.canary, origin.seed.canary_v1],
+            dynamic_canaries=list(origin.seed.dynamic_canaries),
+            redundancy_timeout=0,
+        )
+        return cls(replace(defaults, **settings), variables)
+
+    @property
+    def directory(self) -> Path:
+        return Path(self.settings.directory)
+
+    @property
+    def journal(self):
+        return json.loads((self.directory / "journal.json").read_text())
+
+    def run(self, *, check=False, before=None, **overrides) -> Finished:
+        """Run the recovery to its end. `before` maps a Step to a function that is called before the step's code.
+
+        For a step on hosts, that is after the operations. If a function raises Killed, the status is -9.
+        """
+        settings, lines = replace(self.settings, **overrides), []
+        steps = {step: _after(hook, procedure._STEPS[step]) for step, hook in (before or {}).items()}
+        try:
+            with mock.patch.dict(procedure._STEPS, steps):
+                result = self._advance(settings, Terminal(lines.append, lines.append), check)
+        except CustodesError as error:
+            result = {"failed": True, "msg": str(error)}
+        except Killed:
+            return Finished(-9, "\n".join(lines), Path(settings.directory))
+        for host in result.get("unlock", ()):
+            lock = Path(self.variables[host]["vault_recovery_lock_path"])
+            if (lock / result["lock_id"]).exists():
+                (lock / result["lock_id"]).unlink()
+                lock.rmdir()
+        output = "\n".join([*lines, result.get("msg", "")])
+        return Finished(2 if result.get("failed") else 0, output, Path(settings.directory))
+
+    def _advance(self, settings, terminal, check):
+        last = Step.FINISH.number
+        result = procedure.advance(procedure.start(settings, terminal, check), last)
+        while not result["ended"]:
+            request = result["request"]
+            if request["task"] == "ask_key_shares":
+                settings = replace(settings, typed_key_shares=self.typed.get(request["task"], ""))
+            if request["task"] == "ask_age_key":
+                settings = replace(settings, typed_age_identity=self.typed.get(request["task"], ""))
+            answers = [{"item": one, **self.answer(one, terminal, check)} for one in request["operations"]]
+            result = procedure.advance(procedure.resume(settings, terminal, result), last, answers)
+        return result
+
+    def answer(self, operation, terminal, check):
+        """Do what the action vault_recovery_request does."""
+        name, options, host = operation["name"], operation["options"], self.variables[operation["host"]]
+        try:
+            if name in ("stop", "start"):
+                status = subprocess.run(["sh", "-c", host[f"vault_recovery_{name}_command"]], check=False).returncode
+                return {"error": f"The command failed with status {status}"} if status else {}
+            if name == "inspect":
+                own = {"lock_path": host["vault_recovery_lock_path"], "data_path": "/", "service": None}
+                return inspect_node({**options, **own}, lambda _command: (127, ""), terminal.warn, not check)
+            if name == "query":
+                return {"responses": query_nodes(options["urls"], options["ca_certificates"], 3.0)}
+            if name == "read_log":
+                return search_log(host["vault_recovery_log_command"])
+            wait_until_closed(Path(options["path"]), 60)
+            return {"backup_path": str(back_up_data(Path(options["path"]), options["timestamp"], move=True)[1])}
+        except CustodesError as error:
+            return {"error": str(error)}
+
+
+def _after(hook, step):
+    def run(context):
+        hook()
+        step(context)
+
+    return run
