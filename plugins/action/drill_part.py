@@ -87,5 +87,7 @@ def _record(drill: Drill, options: dict[str, Any], now: datetime) -> dict[str, A
         return {
             "summary": (f"{options['name']}: no verdict in check mode; see the task results above"),
             "abort_reason": "",
+            "record_state": "finished",
         }
-    return part.outcome(finished, result, options["stop_on_failure"])
+    outcome = part.outcome(finished, result, options["stop_on_failure"])
+    return {**outcome, "record_state": "aborted" if outcome["abort_reason"] else "finished"}

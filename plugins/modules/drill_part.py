@@ -167,4 +167,10 @@ abort_reason:
   returned: when O(state=finished)
   type: str
   sample: "a real alert is firing: VaultDown"
+record_state:
+  description: Value for O(custodes.security_dr.drill_record#module:state) if no other part follows.
+  returned: when O(state=finished)
+  type: str
+  sample: aborted
+  version_added: 1.1.0
 """

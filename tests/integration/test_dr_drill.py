@@ -9,14 +9,12 @@ import json
 import re
 import subprocess
 import sys
-import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
-from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 
@@ -31,7 +29,7 @@ from lab.processes import wait_for
 from lab.vault import VaultCluster
 
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
-AFTER_INJECTION_TASK = "Fail if the fault was not injected"
+AFTER_INJECTION_TASK = "Check the result of the step 'Inject the fault'"
 """Name of the task that runs right after a fault is injected."""
 
 
@@ -232,36 +230,13 @@ def test_missing_isolation_fault_without_effect_and_lost_alert_fail_their_parts(
     assert "DR_DRILL_TEST did not arrive at the webhook receiver within 2 s" in join_findings(record)
 
 
-def test_failed_host_detection_part_names_the_cause(site: DrillLab, tmp_path: Path, tiny: Path) -> None:
+def test_miner_that_cannot_start_fails_the_host_detection_part(site: DrillLab, tmp_path: Path, tiny: Path) -> None:
     site.prepare("host_detection")
-    options: dict[str, Any] = {"dr_drill_records": str(tmp_path / "records"), "dr_drill_host_detection_objective": 1}
-    receiver = {"type": "webhook", "url": f"{site.lab.receiver.http}/control/nothing"}
-    site.drill_playbook(**options, dr_drill_host_detection_receiver=receiver).run("--tags", "host_detection")
-    findings = join_findings(read_newest_record(tmp_path / "records"))
-    assert re.search(r"no alert about it.*Log store: \w+\. Webhooks in that run: \d+ sent", findings)
-
     subprocess.run(["mount", "-o", "remount,noexec", tiny], check=True)
-    options |= {"dr_drill_host_detection_directory": str(tiny), "dr_drill_fault_wait": 3}
-    site.drill_playbook(**options).run("--tags", "host_detection")
+    options = {"dr_drill_host_detection_directory": str(tiny), "dr_drill_fault_wait": 3}
+    site.drill_playbook(dr_drill_records=str(tmp_path / "records"), **options).run("--tags", "host_detection")
     assert "must not be mounted with noexec" in join_findings(read_newest_record(tmp_path / "records"))
-
-
-def test_failed_search_for_an_earlier_alert_fails_the_monitoring_part(site: DrillLab, tmp_path: Path) -> None:
-    statuses = [200, 429]
-
-    class RateLimited(BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            self.wfile.write(b"HTTP/1.0 %d X\r\n\r\n[]" % statuses.pop(0))
-
-    site.prepare("monitoring")
-    with HTTPServer(("127.0.0.1", 0), RateLimited) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        receiver = {"type": "webhook", "url": f"http://127.0.0.1:{server.server_port}/"}
-        options = {"dr_drill_records": str(tmp_path), "dr_drill_mode": "rehearsal", "dr_drill_receiver": receiver}
-        site.drill_playbook(**options).run("--tags", "monitoring")
-        server.shutdown()
-    assert statuses == []
-    assert "HTTP 429" in join_findings(read_newest_record(tmp_path))
+    assert list(tiny.glob(".drill-*")) == []
 
 
 @pytest.fixture
@@ -313,7 +288,7 @@ def test_real_alert_aborts_the_drill(site: DrillLab, tmp_path: Path) -> None:
 def test_no_drill_starts_during_another_or_after_tampering(site: DrillLab, tmp_path: Path) -> None:
     site.prepare("alerting")
     first = site.playbook(dr_drill_records=str(tmp_path)).start("--tags", "alerting")
-    first.wait_for_task("Check whether a real alert is firing")
+    first.wait_for_task("Check that the receiver responds")
     first.pause()
     second = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
     assert second.rc == 2
@@ -328,43 +303,21 @@ def test_no_drill_starts_during_another_or_after_tampering(site: DrillLab, tmp_p
     assert f"{file.name} was modified after it was written" in run.flat_output
 
 
-@pytest.mark.parametrize(
-    ("changed", "tags", "expected"),
-    [
-        (
-            {
-                "dr_drill_confirm": "production",
-                "dr_drill_window": {},
-                "dr_drill_operator": "",
-                "dr_drill_alertmanagers": [],
-            },
-            "logs",
-            [
-                "This drill stops services in 'lab'",
-                "is outside the maintenance window",
-                "Set dr_drill_operator to the name of the operator",
-                "Set dr_drill_alertmanagers",
-            ],
-        ),
-        ({"dr_drill_logs_hosts": []}, "logs", ["The logs part needs dr_drill_logs_hosts"]),
-        (
-            {"dr_drill_logs_fault": {"systemd_unit": "loki"}},
-            "logs",
-            ["dr_drill_logs_fault needs a host and exactly one of"],
-        ),
-        ({"dr_drill_logs_primary": {"url": "https://a:b#1@loki"}}, "logs", ["contains a password"]),
-        ({}, "nothing", ["No part is selected, or a selected part does not exist"]),
-    ],
-    ids=["settings", "missing variable", "fault", "password", "no part"],
-)
-def test_bad_options_fail(
-    site: DrillLab, tmp_path: Path, changed: dict[str, Any], tags: str, expected: list[str]
-) -> None:
-    directory = tmp_path / "records"
-    run = site.drill_playbook(**{"dr_drill_records": str(directory), **changed}).run("--tags", tags)
+def test_bad_settings_start_no_drill(site: DrillLab, tmp_path: Path) -> None:
+    primary = {"url": "https://a:hunter2@loki"}
+    run = site.drill_playbook(dr_drill_records=str(tmp_path / "records"), dr_drill_logs_primary=primary).run("-vvv")
     assert run.rc == 2
-    assert [message for message in expected if message not in run.flat_output] == []
-    assert not directory.exists()
+    assert "contains a password" in run.flat_output
+    assert "hunter2" not in run.output
+    assert not (tmp_path / "records").exists()
+
+
+def test_check_mode_changes_nothing(site: DrillLab, tmp_path: Path) -> None:
+    site.prepare("logs")
+    run = site.drill_playbook(dr_drill_records=str(tmp_path / "records")).run("--check", "--tags", "logs,alerting")
+    assert run.rc == 0, run.output
+    assert not (tmp_path / "records").exists()
+    assert site.lab.receiver.arrived("alerts") == []
 
 
 @dataclass(frozen=True)

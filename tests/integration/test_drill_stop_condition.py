@@ -192,4 +192,4 @@ def test_drill_is_stopped_while_its_playbook_is_blocked(
     (part,) = record["parts"]
     assert (part["verdict"], part["measured"], part["fault"]["rolled_back_by"]) == ("failed", None, "stop_condition")
     assert reason in (directory / "records/report.html").read_text()
-    assert "Wait until the primary backend has received" not in run.output
+    assert "has received the missed lines] *" not in run.output

@@ -83,9 +83,6 @@ def test_drill_recognizes_production_and_its_own_nodes(address: str) -> None:
         "hostvars": {"production": {"vault_api_addr": NODE}, "dr": {"vault_api_addr": address}},
         "dr_drill_vault_hosts": ["dr"],
     }
-    task, templar = find("dr_drill", "preflight", "Check the drill settings", **inventory, __dr_drill_scope=["vault"])
-    (rule,) = (rule for rule in task["loop"] if rule["setting"] == "addresses of the DR cluster")
-    assert templar.template(rule["valid"]) is False
     task, templar = find("dr_drill", "vault", "is the DR cluster", **inventory, vault_recovery_nodes=[NODE])
     assert holds(templar, task["ansible.builtin.assert"]["that"])
 
@@ -115,26 +112,3 @@ def test_data_directory_is_compared_by_identity(tmp_path: Path, path: str, refus
     variables["__vault_server_data"] = {"results": results}
     task, templar = find("vault_server", "preflight", "would change", **variables)
     assert holds(templar, task["when"]) is refused
-
-
-@pytest.mark.parametrize(
-    ("serial", "fingerprint", "not_before", "renewed"),
-    [
-        ("2", "b", "2027-01-15T07:59:30+00:00", True),
-        ("1", "b", "2027-01-15T07:59:30+00:00", True),
-        ("1", "a", "2027-01-15T07:59:30+00:00", False),
-        ("2", "b", "2027-01-14T08:00:00+00:00", False),
-    ],
-    ids=["new", "serial is reused", "unchanged", "issued before the drill"],
-)
-def test_drill_counts_only_a_certificate_issued_now(
-    serial: str, fingerprint: str, not_before: str, renewed: bool
-) -> None:
-    served = {"serial": serial, "fingerprint_sha256": fingerprint, "not_before": not_before}
-    variables = {
-        "__dr_drill_before": {"certificates": [{"serial": "1", "fingerprint_sha256": "a"}]},
-        "__dr_drill_after": {"certificates": [served], "problems": []},
-        "__dr_drill_start_time": 1800000000.0,  # 2027-01-15T08:00:00Z
-    }
-    task, templar = find("dr_drill", "certificates", "Wait until an endpoint serves", **variables)
-    assert holds(templar, task["until"]) is renewed

@@ -142,6 +142,12 @@ class Drill:
         self._save_journal(drill)
         return {"changed": True, "drill": drill}
 
+    def read_part(self) -> tuple[str, Json]:
+        """Return the ID of the drill, and the running drill part's result. Raises FileError, DrillError."""
+        drill = self._current_drill()
+        # In check mode, a journal belongs to another drill.
+        return drill["id"], {} if self.check_mode else drill.get(PENDING_RESULT_KEY, {})
+
     def update_part(self, change: Callable[[Json], Json]) -> Json:
         """Apply `change` to the running drill part's result. Return the new result. Raises FileError, DrillError."""
         drill = self._current_drill()

@@ -2,7 +2,7 @@
 - name: Write the drill record
   custodes.security_dr.drill_record:
     directory: "{{ __dr_drill_directory }}"
-    state: "{{ 'aborted' if __dr_drill_abort_reason else 'finished' }}"
+    state: "{{ __dr_drill_part_finish.record_state | default('finished') }}"
     abort_reason: "{{ __dr_drill_abort_reason | default(omit, true) }}"
     metrics_file: "{{ dr_drill_metrics_file | default(omit, true) }}"
   register: __dr_drill_record
@@ -39,47 +39,26 @@
   vars:
     __dr_drill_hook: "{{ dr_drill_hooks.end | default({}) }}"
     __dr_drill_text: "{{ dr_drill_mode }} of {{ dr_drill_environment }} {{ __dr_drill_record.record.outcome }}, {{ __dr_drill_record.record.verdict }}"
-  when: __dr_drill_hook | length > 0 and not __dr_drill_rehearsal
+  when: [__dr_drill_hook | length > 0, dr_drill_mode == 'drill', not ansible_check_mode]
+
+- name: Decide the outcome of the playbook
+  custodes.security_dr.drill_step:
+    settings: "{{ __dr_drill_settings }}"
+    phase: conclude
+    outcome: {record: "{{ __dr_drill_record }}", signatures: "{{ __dr_drill_signed }}", report: "{{ __dr_drill_report_result }}"}
+  register: __dr_drill_conclusion
 
 - name: Show the verdict of each drill part
   ansible.builtin.debug:
-    msg: "{{ [__dr_drill_note, __dr_drill_verdicts | zip(__dr_drill_titles) | map('join', ': '), __dr_drill_record.record_file] | flatten }}"
-  vars:
-    __dr_drill_note: "{{ [] if dr_drill_mode == 'drill' else 'This rehearsal has checked only the prerequisites of each part.' }}"
-    __dr_drill_verdicts: "{{ __dr_drill_record.record.parts | map(attribute='verdict') }}"
-    __dr_drill_titles: "{{ __dr_drill_record.record.parts | map(attribute='title') }}"
-  when: not ansible_check_mode
+    msg: "{{ __dr_drill_conclusion.summary }}"
 
-- name: Fail if the signature, the report or the metrics are missing
-  ansible.builtin.fail:
-    msg: >-
-      {{ __dr_drill_errors | join(' ') }} The record {{ __dr_drill_record.record_file }} was written. Sign an unsigned record with the
-      drill_signature module (docs/guides/drills.md#records). The next drill writes the report and the metrics again.
-  vars:
-    __dr_drill_signing_errors: "{{ __dr_drill_signed.results | default([]) | map(attribute='msg', default='') | select | unique | list }}"
-    __dr_drill_errors: >-
-      {{ [__dr_drill_signing_errors | join(' '), __dr_drill_report_result.msg | default(''), __dr_drill_record.metrics_problem | default('')]
-      | select | list }}
-  when: __dr_drill_errors | length > 0
-
-# A run that --tags limits to some parts must not hide that the other parts are overdue.
 - name: Ping the heartbeat of this mode
   custodes.security_dr.heartbeat_ping:
     heartbeat: "{{ dr_drill_heartbeats[dr_drill_mode] }}"
-    success: "{{ ansible_check_mode or __dr_drill_record.record.verdict == 'passed' }}"
-  when:
-    - dr_drill_mode in dr_drill_heartbeats
-    - ansible_check_mode or __dr_drill_record.record.verdict != 'passed' or __dr_drill_parts is subset(__dr_drill_scope)
+    success: "{{ __dr_drill_conclusion.passed }}"
+  when: __dr_drill_conclusion.ping
 
-- name: Fail if the drill did not pass
+- name: Fail if the drill did not pass, or if its signature, report or metrics are missing
   ansible.builtin.fail:
-    msg: >-
-      The {{ dr_drill_mode }} {{ 'was aborted' if __dr_drill_abort_reason else 'completed' }} and has not passed.
-      {{ __dr_drill_open_findings | map(attribute='text') | join(' ') }}
-      {{ 'Reason: ' ~ (__dr_drill_abort_reason | regex_replace('[.]$', '')) ~ '.' if __dr_drill_abort_reason else '' }}
-      The record is {{ __dr_drill_record.record_file }}.
-  vars:
-    __dr_drill_failed_parts: "{{ __dr_drill_record.record.parts | rejectattr('verdict', 'equalto', 'passed') | map(attribute='name') | list }}"
-    __dr_drill_open_findings: >-
-      {{ __dr_drill_record.record.findings | selectattr('status', 'equalto', 'open') | selectattr('part', 'in', __dr_drill_failed_parts) | list }}
-  when: not ansible_check_mode and __dr_drill_record.record.verdict != 'passed'
+    msg: "{{ __dr_drill_conclusion.failure }}"
+  when: __dr_drill_conclusion.failure | length > 0

@@ -16,11 +16,8 @@
   ignore_errors: true
   # The module's timeout restarts with every byte of the response.
   timeout: 120
-  when: not ansible_check_mode
 
 - name: Warn if the webhook request failed
   ansible.builtin.debug:
     msg: "The webhook request failed with status {{ __dr_drill_hook_response.status | default('none') }}. This does not affect the drill. Check dr_drill_hooks."
-  when:
-    - not ansible_check_mode
-    - __dr_drill_hook_response.msg is defined
+  when: __dr_drill_hook_response.msg is defined

@@ -1,17 +1,61 @@
 ---
-__dr_drill_all_parts: [vault, logs, certificates, alerting, host_detection, monitoring]
-__dr_drill_parts: "{{ dr_drill_parts | custodes.security_dr.drill_part_names }}"
-__dr_drill_tagged_parts: >-
-  {{ __dr_drill_parts if 'all' in ansible_run_tags else __dr_drill_parts | select('in', ansible_run_tags | custodes.security_dr.drill_part_names) | list }}
-__dr_drill_scope: "{{ __dr_drill_tagged_parts | reject('in', ansible_skip_tags | custodes.security_dr.drill_part_names) | list }}"
-__dr_drill_rehearsal: "{{ dr_drill_mode == 'rehearsal' }}"
-# The Vault drill changes only the isolated DR cluster, so it needs neither a maintenance window nor a confirmation.
-__dr_drill_affects_production: "{{ __dr_drill_scope | difference(['vault']) | length > 0 and dr_drill_mode == 'drill' }}"
-# The timestamps are strings with minute precision, so they sort chronologically.
-__dr_drill_window: ["{{ (dr_drill_window.begin | default('~'))[:16] }}", "{{ (dr_drill_window.end | default(''))[:16] }}"]
-__dr_drill_now: "{{ now(utc=true, fmt='%Y-%m-%dT%H:%M') }}"
 __dr_drill_directory: "{{ dr_drill_records | custodes.security_dr.controller_path | normpath }}"
+__dr_drill_scope: "{{ __dr_drill_checked.scope }}"
 __dr_drill_abort_reason: "{{ __dr_drill_part_finish.abort_reason | default('') }}"
+__dr_drill_marker: "drill-{{ __dr_drill_start_result.drill.id }}"
+# The fields of Settings in plugins/module_utils/drill/settings.py.
+__dr_drill_settings:
+  parts: "{{ dr_drill_parts | custodes.security_dr.drill_part_names }}"
+  tags: "{{ ansible_run_tags | custodes.security_dr.drill_part_names }}"
+  skip_tags: "{{ ansible_skip_tags | custodes.security_dr.drill_part_names }}"
+  mode: "{{ dr_drill_mode }}"
+  operator: "{{ dr_drill_operator | default('', true) | string }}"
+  environment: "{{ dr_drill_environment }}"
+  confirm: "{{ dr_drill_confirm }}"
+  window: "{{ dr_drill_window }}"
+  records: "{{ __dr_drill_directory }}"
+  heartbeats: "{{ dr_drill_heartbeats }}"
+  rollback_after: "{{ dr_drill_rollback_after | int }}"
+  fault_wait: "{{ dr_drill_fault_wait | int }}"
+  alertmanagers: "{{ dr_drill_alertmanagers }}"
+  alertmanager_options: "{{ dr_drill_alertmanager_options }}"
+  alertmanager_ca_cert: "{{ dr_drill_alertmanager_options.ca_cert | default('') | custodes.security_dr.controller_path }}"
+  abort_labels: "{{ dr_drill_abort_labels }}"
+  abort_ignore: "{{ dr_drill_abort_ignore }}"
+  abort_unreachable_after: "{{ dr_drill_abort_unreachable_after | int }}"
+  alert_resolve_wait: "{{ dr_drill_alert_resolve_wait | int }}"
+  receiver: "{{ dr_drill_receiver }}"
+  vault_hosts: "{{ dr_drill_vault_hosts }}"
+  vault_unreachable: "{{ dr_drill_vault_unreachable }}"
+  vault_objective: "{{ dr_drill_vault_objective | int }}"
+  vault_recovery_canaries: "{{ vault_recovery_canaries | default([]) }}"
+  vault_recovery_snapshot: "{{ vault_recovery_snapshot | default('') }}"
+  logs_fault: "{{ dr_drill_logs_fault }}"
+  logs_hosts: "{{ dr_drill_logs_hosts }}"
+  logs_primary: "{{ dr_drill_logs_primary }}"
+  logs_secondary: "{{ dr_drill_logs_secondary }}"
+  logs_objective: "{{ dr_drill_logs_objective | int }}"
+  logs_backlog_wait: "{{ dr_drill_logs_backlog_wait | int }}"
+  certificates_fault: "{{ dr_drill_certificates_fault }}"
+  certificates_endpoints: "{{ dr_drill_certificates_endpoints }}"
+  certificates_ca_cert: "{{ dr_drill_certificates_ca_cert | custodes.security_dr.controller_path }}"
+  certificates_renew: "{{ dr_drill_certificates_renew }}"
+  certificates_objective: "{{ dr_drill_certificates_objective | int }}"
+  certificates_backdate: "{{ dr_drill_certificates_backdate | int }}"
+  alerting_labels: "{{ dr_drill_alerting_labels }}"
+  alerting_acknowledged: "{{ dr_drill_alerting_acknowledged | bool }}"
+  alerting_acknowledge_wait: "{{ dr_drill_alerting_acknowledge_wait | int }}"
+  alerting_objective: "{{ dr_drill_alerting_objective | int }}"
+  host_detection_host: "{{ dr_drill_host_detection_host }}"
+  host_detection_fault: "{{ dr_drill_host_detection_fault }}"
+  host_detection_command: "{{ dr_drill_host_detection_command }}"
+  host_detection_receiver: "{{ dr_drill_host_detection_receiver }}"
+  host_detection_objective: "{{ dr_drill_host_detection_objective | int }}"
+  monitoring_fault: "{{ dr_drill_monitoring_fault }}"
+  monitoring_labels: "{{ dr_drill_monitoring_labels }}"
+  monitoring_objective: "{{ dr_drill_monitoring_objective | int }}"
+  production_hosts: "{{ groups['vault'] | default([]) }}"
+__dr_drill_rehearsal: "{{ dr_drill_mode == 'rehearsal' }}"
 # This state file exists while the DR cluster may contain production secrets.
 __dr_drill_state_file: "{{ __dr_drill_directory }}/dr-cluster.restored"
 __dr_drill_saved_state: "{{ __dr_drill_state_file | custodes.security_dr.drill_cluster_state(__dr_drill_initial_state) }}"
@@ -44,103 +88,7 @@ __dr_drill_owns_data: >-
 __dr_drill_uncleaned_nodes: >-
   {{ __dr_drill_final_health.results | rejectattr('initialized', 'defined') + __dr_drill_final_health.results | selectattr('initialized', 'defined')
   | rejectattr('initialized', 'false') if __dr_drill_owns_data else __dr_drill_nonempty_nodes }}
-__dr_drill_marker: "drill-{{ __dr_drill_start_result.drill.id }}"
-# One receiver can get the hooks and both alerts. Each search needs a text that only its own alert contains.
-__dr_drill_alert_marker: "{{ __dr_drill_marker }}-alert"
-__dr_drill_miner_marker: "{{ __dr_drill_marker }}-miner"
 __dr_drill_vault_nodes: "{{ dr_drill_vault_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
 __dr_drill_vault_addresses: "{{ groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
 # API and cluster port of every node of the production cluster.
 __dr_drill_vault_production: "{{ __dr_drill_vault_addresses | custodes.security_dr.vault_ports }}"
-__dr_drill_faults:
-  logs: "{{ dr_drill_logs_fault }}"
-  certificates: "{{ dr_drill_certificates_fault }}"
-  host_detection: "{{ dr_drill_host_detection_fault }}"
-  monitoring: "{{ dr_drill_monitoring_fault }}"
-__dr_drill_fault: "{{ __dr_drill_faults[dr_drill_part] }}"
-__dr_drill_watched_urls: "{{ __dr_drill_fault.alertmanagers | default(dr_drill_alertmanagers) }}"
-__dr_drill_alertmanager_ca: "{{ dr_drill_alertmanager_options.ca_cert | default('') }}"
-__dr_drill_stop_condition:
-  urls: "{{ __dr_drill_watched_urls }}"
-  ca_cert_content: >-
-    {{ lookup('ansible.builtin.file', __dr_drill_alertmanager_ca | custodes.security_dr.controller_path) if __dr_drill_alertmanager_ca else omit }}
-  url_username: "{{ dr_drill_alertmanager_options.url_username | default(omit) }}"
-  url_password: "{{ dr_drill_alertmanager_options.url_password | default(omit) }}"
-  labels: "{{ dr_drill_abort_labels }}"
-  ignore: "{{ dr_drill_abort_ignore }}"
-  unreachable_after: "{{ dr_drill_abort_unreachable_after }}"
-  expected_alerts: "{{ __dr_drill_expected[dr_drill_part].anywhere + __dr_drill_fault.expected_alerts | default([]) }}"
-  target_alerts: "{{ __dr_drill_expected[dr_drill_part].on_target + [{'alertname': 'MonitoringTarget(Down|Flapping|Vanished)'}] }}"
-  instances: "{{ __dr_drill_fault.instances | default(__dr_drill_expected[dr_drill_part].instances + __dr_drill_fault_hosts) | select | list }}"
-  cluster: "{{ __dr_drill_fault.cluster | default(omit) }}"
-# The host of a Kubernetes fault only runs kubectl.
-__dr_drill_fault_hosts: >-
-  {{ [] if 'kubernetes' in __dr_drill_fault else [__dr_drill_fault.host, hostvars[__dr_drill_fault.host].ansible_host | default('')] }}
-__dr_drill_stops_vault: "{{ __dr_drill_fault.systemd_unit | default(__dr_drill_fault.kubernetes.workload | default('')) is search('vault|bao') }}"
-# The alerts that each fault causes: for the stopped service, and for any service that depends on it.
-__dr_drill_delayed_logs:
-  - {alertname: LogPipeline(Down|Retrying), name: primary}
-  - {alertname: LogPipelineQueueFilling, name: primary|}
-  - {alertname: LogPipeline(Primary|Secondary)Lagging}
-__dr_drill_expected:
-  logs:
-    instances: ["{{ dr_drill_logs_primary.url | default('') | urlsplit('hostname') | default('', true) }}"]
-    on_target: [{alertname: LokiNotReady|LokiRequestsFailing|LokiCanaryMissingEntries}]
-    anywhere: "{{ __dr_drill_delayed_logs }}"
-  certificates:
-    instances: []
-    on_target: [{alertname: VaultDown|VaultRequestsFailing|VaultAutopilotUnhealthy|VaultNoFailureTolerance}]
-    anywhere: >-
-      {{ [{'alertname': 'CertificateNotReady|CertificateRenewalFailing'}] + ([{'alertname': 'VaultRequestsFailing'}] if __dr_drill_stops_vault else []) }}
-  host_detection:
-    instances: ["{{ dr_drill_host_detection_host }}", "{{ hostvars[dr_drill_host_detection_host].ansible_host | default('') }}"]
-    on_target: "{{ __dr_drill_delayed_logs + [{'alertname': 'HostDetection(Finding|Undelivered)'}] }}"
-    anywhere: []
-  monitoring:
-    instances: []
-    on_target:
-      - {alertname: PrometheusDown|PrometheusNotIngesting|PrometheusRuleEvaluationsMissed}
-      - {alertname: "{{ dr_drill_monitoring_labels.alertname | regex_escape }}"}
-    anywhere: [{alertname: PrometheusRemoteWriteFailing}]
-__dr_drill_uses_cert_manager: "{{ 'certificate' in dr_drill_certificates_renew }}"
-__dr_drill_renewal_tasks: "{{ 'renew_cert_manager.yml' if __dr_drill_uses_cert_manager else 'renew_command.yml' }}"
-__dr_drill_renewer: >-
-  {{ dr_drill_certificates_renew.certificate.namespace ~ '/' ~ dr_drill_certificates_renew.certificate.name if __dr_drill_uses_cert_manager
-  else dr_drill_certificates_renew.host }}
-# Required variables of each drill part.
-__dr_drill_required_vars:
-  vault: [dr_drill_vault_hosts, dr_drill_vault_unreachable, vault_recovery_canaries, vault_recovery_snapshot]
-  logs: [dr_drill_logs_fault, dr_drill_logs_hosts, dr_drill_logs_primary, dr_drill_logs_secondary]
-  certificates:
-    - dr_drill_certificates_fault
-    - dr_drill_certificates_endpoints
-    - dr_drill_certificates_ca_cert
-    - dr_drill_certificates_renew
-  alerting: [dr_drill_alertmanagers, dr_drill_receiver]
-  host_detection: [dr_drill_host_detection_host, dr_drill_host_detection_fault, dr_drill_host_detection_receiver]
-  monitoring: [dr_drill_monitoring_fault, dr_drill_alertmanagers, dr_drill_receiver]
-__dr_drill_part_details:
-  vault:
-    title: Vault is restored from the newest snapshot
-    description: time until the canaries are readable on every node of the DR cluster
-    maximum: "{{ dr_drill_vault_objective }}"
-  logs:
-    title: Logs tolerate the loss of the primary backend
-    description: time until a line of every host is in the secondary backend
-    maximum: "{{ dr_drill_logs_objective }}"
-  certificates:
-    title: Services tolerate the loss of the CA
-    description: time from the return of the CA to a renewed certificate
-    maximum: "{{ dr_drill_certificates_objective }}"
-  alerting:
-    title: Alerts reach the receiver
-    description: time until DR_DRILL_TEST reaches the receiver
-    maximum: "{{ dr_drill_alerting_objective }}"
-  host_detection:
-    title: Host detection works without the log store
-    description: time until the alert about a simulated miner reaches the emergency receiver
-    maximum: "{{ dr_drill_host_detection_objective }}"
-  monitoring:
-    title: Monitoring detects the loss of the primary Prometheus server
-    description: time until the alert from the secondary server reaches the receiver
-    maximum: "{{ dr_drill_monitoring_objective }}"

@@ -11,9 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part, stop_condition
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault_options, part, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.stop_condition import SPEC, StopCondition
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
 
@@ -107,8 +106,7 @@ def test_the_reason_hides_the_secret_parts_of_urls(monkeypatch: pytest.MonkeyPat
 def test_role_declares_only_alerts_that_exist() -> None:
     rules = "".join(path.read_text() for path in ROLES.glob("*/files/*.rules.yml"))
     names = re.findall(r"- alert: (\w+)", rules)
-    variables = yaml.safe_load((ROLES / "dr_drill/vars/main.yml").read_text())
-    patterns = re.findall(r"""alertname\\?': \\?'(\w[\w()|]+)""", str(variables))
+    patterns = re.findall(r'"alertname": "([^"]+)"', Path(fault_options.__file__).read_text())
     assert len(patterns) > 10
     for pattern in patterns:
         assert sum(bool(re.fullmatch(pattern, name)) for name in set(names)) == pattern.count("|") + 1, pattern

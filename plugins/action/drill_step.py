@@ -1,0 +1,98 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide and run the steps of a drill on the controller."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from datetime import datetime, timezone
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from ansible.plugins.action import ActionBase
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import (
+    DESCRIPTIONS,
+    Code,
+    Progress,
+    Step,
+    decide,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunModule, RunningPart
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Json, Settings, check
+
+SPEC: dict[str, Json] = {
+    "settings": {"type": "dict", "required": True},
+    "phase": {"type": "str", "choices": ["check", "start", "step", "end", "conclude"], "default": "step"},
+    "part": {"type": "str"},
+    "step": {"type": "dict"},
+    "outcome": {"type": "dict", "default": {}},
+}
+REQUIRED_IF = [("phase", "start", ["part"]), ("phase", "step", ["part", "step"]), ("phase", "end", ["part"])]
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> Json:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        options, variables = self.validate_argument_spec(SPEC, required_if=REQUIRED_IF)[1], task_vars or {}
+        settings = Settings(**options["settings"], hostvars=variables["hostvars"])
+        result: Json = {"changed": False}
+        try:
+            if options["phase"] == "check":
+                return check(settings, datetime.now(timezone.utc))
+            if options["phase"] == "conclude":
+                return conclude(settings, options["outcome"], self._task.check_mode)
+            drill = Drill(Path(settings.records), check_mode=self._task.check_mode)
+            values = _advance(drill, settings, options, partial(self._run_module, variables, result))
+        except CustodesError as error:
+            values = {"failed": True, "msg": escape_message(str(error)), "error_type": type(error).__name__}
+        return {**result, **values}
+
+    def _run_module(self, variables: Json, task_result: Json, name: str, options: Json, check_mode: bool) -> Json:
+        task_check_mode = self._task.check_mode
+        self._task.check_mode = task_check_mode or check_mode
+        try:
+            arguments = {key: value for key, value in options.items() if value is not None}
+            result: Json = self._execute_module(f"custodes.security_dr.{name}", arguments, task_vars=variables)
+        finally:
+            self._task.check_mode = task_check_mode
+        task_result["changed"] |= bool(result.get("changed")) and not check_mode
+        for key in result.keys() & {"warnings", "deprecations"}:
+            task_result.setdefault(key, []).extend(result[key])
+        return result
+
+
+def _advance(drill: Drill, settings: Settings, options: Json, run_module: RunModule) -> Json:
+    name, phase = options["part"], options["phase"]
+    drill_id, result = drill.read_part()
+    saved = result.get("progress", {"drill_id": drill_id, "dry_run": settings.mode != "drill" or drill.check_mode})
+    part = RunningPart(name, settings, Progress(**saved), result, run_module)
+    try:
+        if phase == "step":
+            step = options["step"]
+            fields = {key: step[key] for key in Step._fields}
+            return steps.run(part, Step(**{**fields, "code": Code[step["code"]]}), options["outcome"])
+        if phase == "start":
+            steps.check_conditions(part)
+            title, description = DESCRIPTIONS[name]
+            maximum = float(settings.objective(name))
+            now = datetime.now(timezone.utc)
+            drill.start_part(name, title, {"description": description, "maximum": maximum, "unit": "s"}, now)
+        part.progress.ended = phase == "end"
+        following, dry_run = decide(name, settings, part.progress), part.progress.dry_run
+        return {
+            "steps": [{**s._asdict(), "code": s.code.name, "name": s.code.value, "dry_run": dry_run} for s in following]
+        }
+    finally:
+        drill.update_part(lambda _previous: {**part.result, "progress": asdict(part.progress)})

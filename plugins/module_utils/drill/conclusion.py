@@ -1,0 +1,43 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide what the playbook reports after it has written the record of a drill."""
+
+from __future__ import annotations
+
+from .record import PASSED
+from .settings import Json, Settings
+
+
+def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
+    """Return the ``summary``, the ``heartbeat`` to ping, and the ``failure`` (empty if the playbook succeeds).
+
+    Args:
+        outcome: the results of the tasks that wrote the ``record``, the ``signatures`` and the ``report``.
+    """
+    has_heartbeat = settings.mode in settings.heartbeats
+    if check_mode:
+        return {"summary": ["Check mode writes no record."], "ping": has_heartbeat, "passed": True, "failure": ""}
+    record, file = outcome["record"]["record"], outcome["record"]["record_file"]
+    passed = record["verdict"] == PASSED
+    note = [] if settings.mode == "drill" else ["This rehearsal has checked only the prerequisites of each part."]
+    summary = [*note, *(f"{part['verdict']}: {part['title']}" for part in record["parts"]), file]
+    tasks = [*outcome["signatures"].get("results", []), outcome["report"]]
+    messages = [*(task.get("msg") for task in tasks), outcome["record"].get("metrics_problem")]
+    if errors := " ".join(dict.fromkeys(filter(None, messages))):
+        failure = (
+            f"{errors} The record {file} was written. Sign an unsigned record with the drill_signature module "
+            "(docs/guides/drills.md#records). The next drill writes the report and the metrics again."
+        )
+        return {"summary": summary, "ping": False, "passed": passed, "failure": failure}
+    # A run that --tags limits to some parts must not hide that the other parts are overdue.
+    ping = has_heartbeat and (not passed or set(settings.parts) <= set(settings.scope))
+    return {"summary": summary, "ping": ping, "passed": passed, "failure": "" if passed else _explain(record, file)}
+
+
+def _explain(record: Json, file: str) -> str:
+    failed = {part["name"] for part in record["parts"] if part["verdict"] != PASSED}
+    findings = [item["text"] for item in record["findings"] if item["status"] == "open" and item["part"] in failed]
+    reason = [f"Reason: {record['abort_reason'].removesuffix('.')}."] if record["abort_reason"] else []
+    first = f"The {record['mode']} {'was aborted' if reason else 'completed'} and has not passed."
+    return " ".join([first, *findings, *reason, f"The record is {file}."])

@@ -1,0 +1,179 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The order of the steps in each part of a drill. steps.py runs them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from enum import Enum
+from typing import Any, NamedTuple
+
+from .settings import Json, Settings
+
+DESCRIPTIONS = {
+    "vault": (
+        "Vault is restored from the newest snapshot",
+        "time until the canaries are readable on every node of the DR cluster",
+    ),
+    "logs": (
+        "Logs tolerate the loss of the primary backend",
+        "time until a line of every host is in the secondary backend",
+    ),
+    "certificates": (
+        "Services tolerate the loss of the CA",
+        "time from the return of the CA to a renewed certificate",
+    ),
+    "alerting": ("Alerts reach the receiver", "time until DR_DRILL_TEST reaches the receiver"),
+    "host_detection": (
+        "Host detection works without the log store",
+        "time until the alert about a simulated miner reaches the emergency receiver",
+    ),
+    "monitoring": (
+        "Monitoring detects the loss of the primary Prometheus server",
+        "time until the alert from the secondary server reaches the receiver",
+    ),
+}
+"""The title of each part, and the description of its objective."""
+
+
+class Code(Enum):
+    """A step. The value is the name of its task."""
+
+    CHECK_RECEIVER = "Check that the receiver responds"
+    ROLL_BACK_EARLIER = "Roll back any fault left by a killed drill"
+    CHECK_FAULT = "Check that the fault can be injected"
+    INJECT = "Inject the fault"
+    ROLL_BACK = "Roll back the fault"
+    ENSURE_ROLLED_BACK = "Make sure that the fault is rolled back"
+    LOG_LINE = "Log a unique line on the host"
+    AWAIT_BACKLOG = "Wait until the primary backend has received the missed lines"
+    CHECK_CERT_MANAGER = "Check that cert-manager can renew the certificate"
+    CHECK_ENDPOINTS = "Check that every endpoint has a valid certificate"
+    RENEW_WITHOUT_CA = "Check that the renewal fails while the CA is down"
+    RENEW = "Renew the certificate"
+    AWAIT_CERTIFICATE = "Wait until an endpoint serves the new certificate"
+    SEND_ALERT = "Send the DR_DRILL_TEST alert"
+    AWAIT_TEST_ALERT = "Wait until DR_DRILL_TEST reaches the receiver"
+    AWAIT_ACKNOWLEDGEMENT = "Wait until a person acknowledges DR_DRILL_TEST"
+    RESOLVE_ALERT = "Resolve DR_DRILL_TEST"
+    START_MINER = "Start the simulated miner"
+    SCAN = "Scan the host without waiting for the next scheduled scan"
+    AWAIT_MINER_ALERT = "Wait until the alert reaches the emergency receiver"
+    REMOVE_MINER = "Remove the simulated miner"
+    SCAN_AGAIN = "Scan the host again to resolve its alert"
+    CHECK_NO_EARLIER_ALERT = "Check that there is no earlier alert from the secondary Prometheus server"
+    AWAIT_PROMETHEUS_ALERT = "Wait for the alert from the secondary Prometheus server"
+    RESTORE = "Restore"
+    WIPE = "Wipe"
+
+
+class Step(NamedTuple):
+    """A step for the playbook. Ansible prints it, so it contains no secret.
+
+    Attributes:
+        tasks: the role's task file. ``step`` runs on the controller, and the other files touch `host`.
+        state: the state for the drill_fault module.
+    """
+
+    code: Code
+    tasks: str = "step"
+    host: str = ""
+    become: Any = True
+    state: str = ""
+
+
+@dataclass
+class Progress:
+    """The state of the running part in the journal. Times are from the controller's clock.
+
+    Attributes:
+        dry_run: whether the part only checks its prerequisites.
+        skipped: whether the part must not run.
+        ended: whether the steps have completed or failed, so that only the cleanup is left.
+        done: the end of each completed step, by the name of its code.
+        lines: the host (``item``), ``marker`` and start (``since``) of each logged line.
+        certificates: the certificates of the endpoints while the CA is down.
+        failed_renewal: the ``rc`` or the ``problem`` of the renewal while the CA is down.
+        scan: what the host scan printed about the miner and its delivery.
+    """
+
+    drill_id: str
+    dry_run: bool
+    skipped: bool = False
+    ended: bool = False
+    done: dict[str, float] = field(default_factory=dict)
+    lines: list[Json] = field(default_factory=list)
+    certificates: list[Json] = field(default_factory=list)
+    failed_renewal: Json = field(default_factory=dict)
+    alert_sent_at: float = 0.0
+    scan: str = ""
+
+
+def decide(part: str, settings: Settings, progress: Progress) -> list[Step]:
+    """Return the steps that come next. The playbook runs them until one fails, and then asks again for the cleanup."""
+    if progress.skipped:
+        return []
+    if progress.ended:
+        return list(_cleanup(part, settings, progress))
+    checks, exercise = _steps(part, settings, progress.dry_run)
+    return checks if progress.dry_run else checks + exercise
+
+
+def _steps(part: str, settings: Settings, dry_run: bool) -> tuple[list[Step], list[Step]]:
+    """Return the steps that a rehearsal runs too, and the steps that follow them in a drill."""
+    roll_back = _fault(Code.ROLL_BACK, part, settings)
+    inject = [
+        _fault(code, part, settings)
+        for code in ([Code.CHECK_FAULT] if dry_run else [Code.ROLL_BACK_EARLIER, Code.INJECT])
+    ]
+    if part == "logs":
+        # One host after another. With a common start, the last host's time would include the time of all others.
+        lines = [
+            Step(Code.LOG_LINE, "log_line", host, settings.of_host(host, "ansible_become", True))
+            for host in settings.logs_hosts
+        ]
+        return inject + lines, [roll_back, Step(Code.AWAIT_BACKLOG)]
+    if part == "certificates":
+        renew, endpoints = settings.certificates_renew, Step(Code.CHECK_ENDPOINTS)
+        checks = [Step(Code.CHECK_CERT_MANAGER)] if "certificate" in renew else []
+        renewal = Step(Code.RENEW) if checks else Step(Code.RENEW, "command", renew["host"], renew.get("become", True))
+        # Some renewal commands delete the certificate or its key before they contact the CA.
+        without_ca = [renewal._replace(code=Code.RENEW_WITHOUT_CA), endpoints]
+        return [*checks, *inject, endpoints], [*without_ca, roll_back, renewal, Step(Code.AWAIT_CERTIFICATE)]
+    if part == "alerting":
+        acknowledge = [Step(Code.AWAIT_ACKNOWLEDGEMENT)] if settings.alerting_acknowledged else []
+        return [Step(Code.CHECK_RECEIVER), Step(Code.SEND_ALERT)], [Step(Code.AWAIT_TEST_ALERT), *acknowledge]
+    if part == "host_detection":
+        intrude = [_on_target(Code.START_MINER, "miner", settings), _on_target(Code.SCAN, "command", settings)]
+        return [Step(Code.CHECK_RECEIVER), *inject], [*intrude, Step(Code.AWAIT_MINER_ALERT)]
+    if part == "monitoring":
+        checks = [Step(Code.CHECK_RECEIVER), Step(Code.CHECK_NO_EARLIER_ALERT)]
+        return checks + inject, [Step(Code.AWAIT_PROMETHEUS_ALERT)]
+    return [Step(Code.RESTORE, "vault")], []
+
+
+def _cleanup(part: str, settings: Settings, progress: Progress) -> Iterator[Step]:
+    if progress.dry_run:
+        return
+    if settings.fault(part):
+        yield _fault(Code.ENSURE_ROLLED_BACK, part, settings)
+    if part == "alerting":
+        yield Step(Code.RESOLVE_ALERT)
+    if part == "host_detection" and Code.INJECT.name in progress.done:
+        yield _on_target(Code.REMOVE_MINER, "remove_miner", settings)
+        # Otherwise, the alert would fire until the next scheduled scan, and the next part would take it for real.
+        yield _on_target(Code.SCAN_AGAIN, "command", settings)
+    if part == "vault":
+        yield Step(Code.WIPE, "end_vault")
+
+
+def _fault(code: Code, part: str, settings: Settings) -> Step:
+    fault = settings.fault(part)
+    state = "injected" if code in (Code.CHECK_FAULT, Code.INJECT) else "rolled_back"
+    return Step(code, "fault", fault.get("host", ""), fault.get("become", True), state)
+
+
+def _on_target(code: Code, tasks: str, settings: Settings) -> Step:
+    return Step(code, tasks, settings.host_detection_host, settings.host_detection_fault.get("become", True))

@@ -1,0 +1,219 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The settings of a drill, and the checks that run before it starts."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from typing import Any
+
+from ..base.errors import DrillError
+from ..vault.addresses import spelled_as
+
+Json = dict[str, Any]
+
+# The variables that each part needs, without their prefix. The parts are in the order in which they run.
+_REQUIRED = {
+    "vault": ["vault_hosts", "vault_unreachable", "vault_recovery_canaries", "vault_recovery_snapshot"],
+    "logs": ["logs_fault", "logs_hosts", "logs_primary", "logs_secondary"],
+    "certificates": ["certificates_fault", "certificates_endpoints", "certificates_ca_cert", "certificates_renew"],
+    "alerting": ["alertmanagers", "receiver"],
+    "host_detection": ["host_detection_host", "host_detection_fault", "host_detection_receiver"],
+    "monitoring": ["monitoring_fault", "alertmanagers", "receiver"],
+}
+PARTS = list(_REQUIRED)
+FAULT_TYPES = ("systemd_unit", "kubernetes", "commands")
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The variables of the role dr_drill without their prefix, and the inventory.
+
+    Attributes:
+        production_hosts: the inventory group ``vault``.
+        hostvars: the variables of each host.
+    """
+
+    parts: Sequence[str]
+    tags: Sequence[str]
+    skip_tags: Sequence[str]
+    mode: str
+    operator: str
+    environment: str
+    confirm: str
+    window: Mapping[str, str]
+    records: str
+    heartbeats: Json
+    rollback_after: int
+    fault_wait: int
+    alertmanagers: Sequence[str]
+    alertmanager_options: Json
+    alertmanager_ca_cert: str
+    abort_labels: Json
+    abort_ignore: Sequence[str]
+    abort_unreachable_after: int
+    alert_resolve_wait: int
+    receiver: Json
+    vault_hosts: Sequence[str]
+    vault_unreachable: Sequence[Json]
+    vault_objective: int
+    vault_recovery_canaries: Sequence[Any]
+    vault_recovery_snapshot: str
+    logs_fault: Json
+    logs_hosts: Sequence[str]
+    logs_primary: Json
+    logs_secondary: Json
+    logs_objective: int
+    logs_backlog_wait: int
+    certificates_fault: Json
+    certificates_endpoints: Sequence[Json]
+    certificates_ca_cert: str
+    certificates_renew: Json
+    certificates_objective: int
+    certificates_backdate: int
+    alerting_labels: Json
+    alerting_acknowledged: bool
+    alerting_acknowledge_wait: int
+    alerting_objective: int
+    host_detection_host: str
+    host_detection_fault: Json
+    host_detection_command: Sequence[str]
+    host_detection_receiver: Json
+    host_detection_objective: int
+    monitoring_fault: Json
+    monitoring_labels: Json
+    monitoring_objective: int
+    production_hosts: Sequence[str]
+    hostvars: Mapping[str, Mapping[str, Any]]
+
+    @property
+    def scope(self) -> list[str]:
+        """The parts that the variables and the tags select."""
+        return [part for part in self.parts if {"all", part} & set(self.tags) and part not in self.skip_tags]
+
+    @property
+    def affects_production(self) -> bool:
+        """Whether the drill needs a window and a confirmation. The Vault part changes only the DR cluster."""
+        return self.mode == "drill" and any(part != "vault" for part in self.scope)
+
+    @property
+    def alertmanager_login(self) -> Json:
+        """The user name and the password for Alertmanager, as module options."""
+        return {key: value for key, value in self.alertmanager_options.items() if key.startswith("url_")}
+
+    def fault(self, part: str) -> Json:
+        """Return the fault of a part. It is empty if the part stops nothing."""
+        return getattr(self, f"{part}_fault", {})
+
+    def objective(self, part: str) -> int:
+        """Return the objective of a part, in seconds."""
+        return int(getattr(self, f"{part}_objective"))
+
+    def of_host(self, host: str, name: str, default: Any = "") -> Any:
+        """Return an inventory variable."""
+        return self.hostvars[host].get(name, default) if host in self.hostvars else default
+
+    def addresses(self, hosts: Sequence[str]) -> list[str]:
+        """Return the API addresses of Vault nodes."""
+        return [self.of_host(host, "vault_api_addr") for host in hosts]
+
+
+def check(settings: Settings, now: datetime) -> Json:
+    """Return the ``scope`` and the ``window`` for the record. Raises DrillError with every problem of the settings."""
+    problems = list(_find_problems(settings, now))
+    if problems:
+        raise DrillError(f"{' '.join(problems)} The drill was not started.")
+    window = f"{settings.window['begin']} to {settings.window['end']}" if settings.affects_production else ""
+    return {"scope": settings.scope, "window": window}
+
+
+def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
+    scope = settings.scope
+    if settings.mode not in ("rehearsal", "drill"):
+        yield f"dr_drill_mode is {settings.mode}. Set it to rehearsal or drill."
+    if not settings.operator.strip():
+        yield "Set dr_drill_operator to the name of the operator."
+    if not scope or set(scope) - set(PARTS):
+        yield (
+            f"No part is selected, or a selected part does not exist: {scope}. The drill parts are {', '.join(PARTS)}. "
+            "Select them with dr_drill_parts and --tags."
+        )
+        return
+    if settings.affects_production:
+        yield from _check_approval(settings, now)
+    # Ansible's filters and loops would print the credentials.
+    nodes = settings.addresses(settings.vault_hosts) if "vault" in scope else []
+    if "@" in "".join(nodes) or re.search("://[^:]*:.*@", settings.logs_primary.get("url", "")):
+        yield (
+            "The vault_api_addr of a DR node, or the url of dr_drill_logs_primary, contains a password. "
+            "Use the options for credentials instead."
+        )
+    if "vault" in scope:
+        yield from _check_dr_cluster(settings)
+    for part in scope:
+        yield from _check_part(settings, part)
+
+
+def _check_approval(settings: Settings, now: datetime) -> Iterator[str]:
+    if not settings.environment or settings.confirm != settings.environment:
+        yield (
+            f"This drill stops services in '{settings.environment}' ({', '.join(settings.scope)}). Set "
+            "dr_drill_environment, and set dr_drill_confirm to the same name. To run only the checks, without stopping "
+            "a service, use dr_drill_mode=rehearsal."
+        )
+    window, minute = settings.window, f"{now.astimezone(timezone.utc):%Y-%m-%dT%H:%MZ}"
+    if not all(re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\dZ", str(time), re.ASCII) for time in window.values()):
+        yield "dr_drill_window has an invalid time. Use UTC times such as 2026-11-27T20:00Z."
+    # Times in this format sort chronologically.
+    elif not ("begin" in window and window["begin"] <= minute < window.get("end", "")):
+        yield (
+            f"The current time {minute} is outside the maintenance window {window.get('begin', '(no begin)')} to "
+            f"{window.get('end', '(no end)')}. Set dr_drill_window, in UTC."
+        )
+    if not settings.alertmanagers:
+        yield (
+            "Set dr_drill_alertmanagers. The drill queries these Alertmanager instances, and aborts if a real alert is "
+            "firing."
+        )
+
+
+def _check_dr_cluster(settings: Settings) -> Iterator[str]:
+    hosts, production = settings.vault_hosts, settings.production_hosts
+    addresses = settings.addresses(production)
+    if set(hosts) & set(production):
+        yield (
+            "dr_drill_vault_hosts contains hosts from the production cluster (inventory group vault). The drill would "
+            "destroy their data. Remove these hosts."
+        )
+    elif unknown := [host for host in (*hosts, *production) if not settings.of_host(host, "vault_api_addr")]:
+        yield f"Set vault_api_addr (https://HOST:PORT) in the inventory for {', '.join(unknown)}."
+    elif set(spelled_as(settings.addresses(hosts), addresses)) & set(addresses):
+        yield (
+            "Hosts in dr_drill_vault_hosts share addresses with the production cluster (inventory group vault). The "
+            "drill would destroy production data. Correct vault_api_addr."
+        )
+
+
+def _check_part(settings: Settings, part: str) -> Iterator[str]:
+    missing = [name for name in _REQUIRED[part] if not getattr(settings, name)]
+    if missing:
+        names = [name if name.startswith("vault_recovery_") else f"dr_drill_{name}" for name in missing]
+        yield (
+            f"The {part} part needs {', '.join(names)}. Set these variables (docs/guides/drills.md), or skip the part "
+            f"with --skip-tags {part}."
+        )
+    fault = settings.fault(part)
+    if fault and (not fault.get("host") or len(fault.keys() & FAULT_TYPES) != 1):
+        yield (
+            f"dr_drill_{part}_fault needs a host and exactly one of systemd_unit, kubernetes or commands. "
+            f"Found: {', '.join(fault)}."
+        )
+    renew = settings.certificates_renew
+    if part == "certificates" and renew and "certificate" not in renew and not {"host", "command"} <= renew.keys():
+        yield "dr_drill_certificates_renew needs either a certificate, or a host and a command."
+    if part == "monitoring" and not settings.monitoring_labels.get("alertname"):
+        yield "dr_drill_monitoring_labels needs an alertname."

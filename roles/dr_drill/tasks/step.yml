@@ -1,0 +1,3 @@
+---
+- name: "{{ __dr_drill_step.name }}"
+  custodes.security_dr.drill_step:

@@ -1,0 +1,73 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Valid settings of a drill, and a running part with simulated modules and a simulated clock."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Progress
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunningPart
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import PARTS, Settings
+
+ROLE = Path(__file__).parents[3] / "roles/dr_drill"
+NOW = 1800000000.0  # 2027-01-15T08:00:00Z
+PRODUCTION = "https://vault-1.example.com:443"
+_DEFAULTS = yaml.safe_load((ROLE / "defaults/main.yml").read_text())
+_NAMES = yaml.safe_load((ROLE / "vars/main.yml").read_text())["__dr_drill_settings"]
+_VALID = {
+    **{name: _DEFAULTS.get(f"dr_drill_{name}", "") for name in _NAMES},
+    **{f"{part}_fault": {"host": part, "systemd_unit": "a.service"} for part in PARTS if f"{part}_fault" in _NAMES},
+    **dict.fromkeys(("operator", "environment", "confirm"), "lab"),
+    **dict.fromkeys(("receiver", "host_detection_receiver"), {"type": "webhook"}),  # noqa: RUF024
+    "tags": ["all"],
+    "skip_tags": [],
+    "mode": "drill",
+    "window": {"begin": "2027-01-15T08:00Z", "end": "2027-01-15T09:00Z"},
+    "rollback_after": 600,
+    "alert_resolve_wait": 180,
+    "alertmanagers": ["https://am"],
+    "vault_hosts": ["dr-1", "dr-2"],
+    "vault_unreachable": [{"host": "127.0.0.1", "port": 1}],
+    "vault_recovery_canaries": ["secret/canary"],
+    "vault_recovery_snapshot": "latest",
+    "logs_hosts": ["app-1", "app-2"],
+    "logs_primary": {"name": "primary", "url": "https://loki:3100"},
+    "logs_secondary": {"name": "secondary"},
+    "certificates_endpoints": [{"host": "web"}],
+    "certificates_ca_cert": __file__,
+    "certificates_renew": {"host": "web", "command": ["renew"]},
+    "host_detection_host": "app-2",
+    "monitoring_labels": {"alertname": "PrometheusDown"},
+    "monitoring_objective": 120,
+    "production_hosts": ["production"],
+    "hostvars": {
+        "production": {"vault_api_addr": PRODUCTION},
+        "dr-1": {"vault_api_addr": "https://dr-1:8200"},
+        "dr-2": {"vault_api_addr": "https://dr-2:8200"},
+        "logs": {"ansible_host": "10.0.0.7"},
+    },
+}
+
+
+def settings(**changes):
+    return Settings(**{**_VALID, **changes})
+
+
+def running(name, answer=None, progress=None, **changes):
+    """Return a part whose modules return `answer(module, options)`. Its `calls` lists them."""
+    now, calls = [NOW], []
+
+    def run_module(module, options, check_mode):
+        calls.append((module, options, check_mode))
+        return answer(module, options)
+
+    def sleep(seconds):
+        now[0] += seconds
+
+    state = Progress(**{"drill_id": "1", "dry_run": False, **(progress or {})})
+    part = RunningPart(name, settings(**changes), state, {}, run_module, lambda: now[0], sleep)
+    part.calls = calls
+    return part

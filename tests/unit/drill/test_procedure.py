@@ -1,0 +1,180 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the order of a drill's steps, their verdicts with simulated modules, and the conclusion."""
+
+from __future__ import annotations
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Progress, Step, decide
+from unit.drill.samples import NOW, ROLE, running, settings
+
+DRY, ENDED = {"dry_run": True}, {"ended": True}
+INJECT = "ROLL_BACK_EARLIER INJECT"
+CERT_MANAGER = {"certificates_renew": {"certificate": {"namespace": "app", "name": "web"}}}
+ABSENT = {"arrived": False, "problem": ""}
+
+
+@pytest.mark.parametrize(
+    ("part", "progress", "changes", "codes"),
+    [
+        ("logs", {}, {}, f"{INJECT} LOG_LINE LOG_LINE ROLL_BACK AWAIT_BACKLOG"),
+        ("logs", DRY, {}, "CHECK_FAULT LOG_LINE LOG_LINE"),
+        ("logs", ENDED, {}, "ENSURE_ROLLED_BACK"),
+        ("logs", DRY | ENDED, {}, ""),
+        ("logs", {"skipped": True}, {}, ""),
+        ("logs", {"skipped": True} | ENDED, {}, ""),
+        (
+            "certificates",
+            {},
+            {},
+            f"{INJECT} CHECK_ENDPOINTS RENEW_WITHOUT_CA CHECK_ENDPOINTS ROLL_BACK RENEW AWAIT_CERTIFICATE",
+        ),
+        ("certificates", DRY, CERT_MANAGER, "CHECK_CERT_MANAGER CHECK_FAULT CHECK_ENDPOINTS"),
+        ("alerting", {}, {}, "CHECK_RECEIVER SEND_ALERT AWAIT_TEST_ALERT"),
+        (
+            "alerting",
+            {},
+            {"alerting_acknowledged": True},
+            "CHECK_RECEIVER SEND_ALERT AWAIT_TEST_ALERT AWAIT_ACKNOWLEDGEMENT",
+        ),
+        ("alerting", ENDED, {}, "RESOLVE_ALERT"),
+        ("host_detection", {}, {}, f"CHECK_RECEIVER {INJECT} START_MINER SCAN AWAIT_MINER_ALERT"),
+        ("host_detection", DRY, {}, "CHECK_RECEIVER CHECK_FAULT"),
+        ("host_detection", ENDED, {}, "ENSURE_ROLLED_BACK"),
+        ("host_detection", ENDED | {"done": {"INJECT": 1}}, {}, "ENSURE_ROLLED_BACK REMOVE_MINER SCAN_AGAIN"),
+        ("monitoring", {}, {}, f"CHECK_RECEIVER CHECK_NO_EARLIER_ALERT {INJECT} AWAIT_PROMETHEUS_ALERT"),
+    ],
+)
+def test_order_of_the_steps(part, progress, changes, codes):
+    decided = decide(part, settings(**changes), Progress(**{"drill_id": "1", "dry_run": False, **progress}))
+    assert [step.code.name for step in decided] == codes.split()
+    assert all((ROLE / f"tasks/{step.tasks}.yml").exists() for step in decided)
+
+
+@pytest.mark.parametrize(("name", "wait"), [("logs", 0), ("alerting", 180)])
+def test_only_a_part_after_a_fault_waits_for_alerts_to_resolve(name, wait):
+    part = running(name, lambda *_call: {"alerts": [{"labels": {"alertname": "Down"}}]})
+    steps.check_conditions(part)
+    assert (part.calls[0][1]["wait"], part.progress.skipped) == (wait, True)
+
+
+@pytest.mark.parametrize(
+    ("name", "step", "outcome", "answer", "named"),
+    [
+        ("logs", Step(Code.INJECT, state="injected"), {"msg": "No effect."}, {}, "No effect"),
+        ("logs", Step(Code.ROLL_BACK), {"fault": None, "stop_reason": "X fires"}, {}, "X fires"),
+        ("logs", Step(Code.LOG_LINE, host="app-1"), {"unreachable": True}, {}, "app-1"),
+        ("logs", Step(Code.LOG_LINE), {"marker": "m"}, {"failed": True, "msg": "Not found."}, "Not found"),
+        ("certificates", Step(Code.RENEW_WITHOUT_CA, host="web"), {"rc": 0}, {}, "renewal succeeded"),
+        ("certificates", Step(Code.RENEW_WITHOUT_CA, host="web"), {"unreachable": True}, {}, "unreachable"),
+        ("certificates", Step(Code.RENEW, host="web"), {"rc": 3, "stderr": "denied"}, {}, "3: denied"),
+        ("alerting", Step(Code.CHECK_RECEIVER), {}, {**ABSENT, "problem": "HTTP 401"}, "HTTP 401"),
+        ("alerting", Step(Code.AWAIT_TEST_ALERT), {}, ABSENT, "did not arrive"),
+        ("alerting", Step(Code.AWAIT_ACKNOWLEDGEMENT), {}, ABSENT, "acknowledged"),
+        ("host_detection", Step(Code.START_MINER), {"rc": 1}, {}, "noexec"),
+        ("host_detection", Step(Code.SCAN), {"msg": "No such file"}, {}, "No such file"),
+        ("monitoring", Step(Code.CHECK_NO_EARLIER_ALERT), {}, {"alerts": [{}]}, "earlier alert"),
+        ("monitoring", Step(Code.CHECK_NO_EARLIER_ALERT), {}, {**ABSENT, "alerts": [], "arrived": True}, "earlier"),
+        ("monitoring", Step(Code.CHECK_NO_EARLIER_ALERT), {}, {**ABSENT, "alerts": [], "problem": "429"}, "429"),
+        ("monitoring", Step(Code.AWAIT_PROMETHEUS_ALERT), {}, {"alerts": []}, "no Alertmanager has"),
+    ],
+)
+def test_step_fails(name, step, outcome, answer, named):
+    part = running(name, lambda *_call: answer)
+    with pytest.raises(DrillError, match=named):
+        steps.run(part, step, outcome)
+    assert part.progress.done == {}
+
+
+def test_cleanup_records_a_stop_and_continues():
+    part = running("logs")
+    steps.run(part, Step(Code.ENSURE_ROLLED_BACK), {"fault": None, "stop_reason": "X fires"})
+    assert part.result["stop_reason"] == "X fires"
+
+
+def test_each_host_has_its_own_start_and_the_slowest_counts():
+    ages = [9, 2]
+    part = running("logs", lambda *_call: {"backends": {"secondary": {"age": ages.pop(0)}}}, {"done": {"INJECT": 5}})
+    for host in ("a", "b"):
+        steps.run(part, Step(Code.LOG_LINE, host=host), {"marker": host})
+    assert ([options["since"] for _module, options, _check in part.calls], part.result["measured"]) == ([5, NOW], 9)
+
+
+def test_failed_command_does_not_show_its_secret():
+    part = running("certificates", certificates_renew={"host": "web", "command": ["renew", "--password=hunter2222"]})
+    with pytest.raises(DrillError) as error:
+        steps.run(part, Step(Code.RENEW, host="web"), {"rc": 1, "stderr": "hunter2222 is wrong"})
+    assert "hunter2222" not in str(error.value)
+
+
+@pytest.mark.parametrize(
+    ("answer", "named"),
+    [
+        ({"failed": True, "certificates": [{"issuance_failed": True, "problem": "timeout"}]}, None),
+        ({"failed": True, "msg": "Forbidden"}, "Forbidden"),
+        ({"certificates": [{"issuance_failed": False}]}, "app/web"),
+    ],
+)
+def test_only_a_failed_issuance_shows_that_the_ca_is_down(answer, named):
+    part = running("certificates", lambda *_call: answer, **CERT_MANAGER)
+    if named:
+        with pytest.raises(DrillError, match=named):
+            steps.run(part, Step(Code.RENEW_WITHOUT_CA), {})
+    else:
+        steps.run(part, Step(Code.RENEW_WITHOUT_CA), {})
+        assert part.progress.failed_renewal == {"problem": "timeout"}
+
+
+@pytest.mark.parametrize(
+    ("fingerprint", "not_before", "problems", "renewed"),
+    [
+        ("b", "2027-01-15T07:59:30+00:00", [], True),
+        ("a", "2027-01-15T07:59:30+00:00", [], False),
+        ("b", "2027-01-14T08:00:00+00:00", [], False),
+        ("b", "2027-01-15T07:59:30+00:00", ["another endpoint has expired"], False),
+    ],
+)
+def test_only_a_certificate_issued_now_counts(fingerprint, not_before, problems, renewed):
+    served = {"fingerprint_sha256": fingerprint, "not_before": not_before, "serial": "1", "issuer": "CA"}
+    answer = {"certificates": [{**served, "anchor": {"fingerprint_sha256": "r"}}], "problems": problems}
+    state = {"done": {"ROLL_BACK": NOW - 3}, "certificates": [{"fingerprint_sha256": "a"}], "failed_renewal": {"rc": 1}}
+    part = running("certificates", lambda *_call: answer, state)
+    if renewed:
+        steps.run(part, Step(Code.AWAIT_CERTIFICATE), {})
+        assert part.result["measured"] == 3
+    else:
+        with pytest.raises(DrillError):
+            steps.run(part, Step(Code.AWAIT_CERTIFICATE), {})
+        assert part.clock() == NOW + 120
+
+
+def test_lost_miner_alert_quotes_the_summary_of_the_scan():
+    part = running("host_detection", lambda *_call: ABSENT, {"done": {"START_MINER": NOW}})
+    steps.run(part, Step(Code.SCAN), {"rc": 0, "stdout": "/.drill-1-miner-x/xmrig\nLog store: down.\nprivate"})
+    with pytest.raises(DrillError, match=r"reported the program\. Log store: down\. On the host"):
+        steps.run(part, Step(Code.AWAIT_MINER_ALERT), {})
+
+
+@pytest.mark.parametrize(
+    ("verdict", "tags", "tasks", "ping", "named"),
+    [
+        ("passed", ["all"], {}, True, ""),
+        ("passed", ["logs"], {}, False, ""),
+        ("failed", ["logs"], {}, True, "Too slow."),
+        ("passed", ["all"], {"signatures": {"results": [{"msg": "No key."}, {}]}}, False, "No key."),
+        ("passed", ["all"], {"report": {"msg": "Disk full."}}, False, "Disk full."),
+    ],
+)
+def test_conclusion(verdict, tags, tasks, ping, named):
+    findings = [{"status": "open", "part": part, "text": text} for part, text in (("logs", "Too slow."), ("x", "Old."))]
+    parts = [{"name": "logs", "title": "Logs", "verdict": verdict}]
+    record = {"mode": "drill", "verdict": verdict, "parts": parts, "findings": findings, "abort_reason": None}
+    outcome = {"record": {"record": record, "record_file": "r.json"}, "signatures": {}, "report": {}, **tasks}
+    result = conclude(settings(tags=tags, heartbeats={"drill": {}}), outcome, check_mode=False)
+    assert (result["ping"], result["passed"], bool(result["failure"])) == (ping, verdict == "passed", bool(named))
+    assert named in result["failure"]
+    assert "Old." not in result["failure"]

@@ -1,0 +1,103 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the checks before a drill, and the options of its faults."""
+
+from __future__ import annotations
+
+from datetime import datetime, timezone
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_options import fault_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import PARTS, check
+from unit.drill.samples import NOW, PRODUCTION, settings
+
+TIME = datetime.fromtimestamp(NOW, timezone.utc)
+UNAPPROVED = {"confirm": "", "window": {}}
+
+
+def dr_address(address):
+    hostvars = {"production": {"vault_api_addr": PRODUCTION}, "dr": {"vault_api_addr": address}}
+    return {"vault_hosts": ["dr"], "hostvars": hostvars}
+
+
+@pytest.mark.parametrize(
+    ("changes", "scope", "has_window"),
+    [
+        ({}, PARTS, True),
+        ({"tags": ["logs", "alerting"], "skip_tags": ["logs"], "logs_hosts": []}, ["alerting"], True),
+        ({"mode": "rehearsal", **UNAPPROVED}, PARTS, False),
+        ({"tags": ["vault"], "alertmanagers": [], **UNAPPROVED}, ["vault"], False),
+        ({"tags": ["logs"], "vault_hosts": ["production", "unknown"]}, ["logs"], True),
+    ],
+)
+def test_valid_settings(changes, scope, has_window):
+    checked = check(settings(**changes), TIME)
+    assert (checked["scope"], bool(checked["window"])) == (scope, has_window)
+
+
+@pytest.mark.parametrize(
+    ("changes", "named"),
+    [
+        ({"mode": "real"}, "dr_drill_mode"),
+        ({"operator": " ", "confirm": "production"}, "dr_drill_operator.*dr_drill_confirm"),
+        ({"environment": "", "confirm": ""}, "dr_drill_environment"),
+        ({"tags": ["nothing"]}, "dr_drill_parts"),
+        ({"parts": ["logs", "nothing"]}, "dr_drill_parts"),
+        ({"window": {}}, "outside"),
+        ({"window": {"end": "2027-01-15T09:00Z"}}, "outside"),
+        ({"window": {"begin": "2027-01-15T08:01Z", "end": "2027-01-15T09:00Z"}}, "outside"),
+        ({"window": {"begin": "2027-01-15T07:00Z", "end": "2027-01-15T08:00Z"}}, "outside"),
+        ({"window": {"begin": "2027-01-15T07:00+01:00", "end": "2027-01-15T09:00Z"}}, "invalid time"),
+        ({"alertmanagers": [], "tags": ["logs"]}, "dr_drill_alertmanagers"),
+        ({"logs_hosts": []}, "dr_drill_logs_hosts"),
+        ({"vault_recovery_snapshot": ""}, " vault_recovery_snapshot"),
+        ({"logs_fault": {"systemd_unit": "loki"}}, "dr_drill_logs_fault"),
+        ({"logs_fault": {"host": "a", "systemd_unit": "loki", "commands": {}}}, "dr_drill_logs_fault"),
+        ({"certificates_renew": {"host": "a"}}, "dr_drill_certificates_renew"),
+        ({"monitoring_labels": {"job": "a"}}, "dr_drill_monitoring_labels"),
+        ({"logs_primary": {"url": "https://a:b#1@loki"}}, "password"),
+        (dr_address("https://a:b@dr"), "password"),
+        ({"vault_hosts": ["dr-1", "production"]}, "hosts from the production cluster"),
+        ({"vault_hosts": ["unknown"]}, "vault_api_addr.*unknown"),
+        *((dr_address(address), "share addresses") for address in (f"{PRODUCTION}//", "HTTPS://Vault-1.example.com.")),
+    ],
+)
+def test_invalid_settings(changes, named):
+    with pytest.raises(DrillError, match=named):
+        check(settings(**changes), TIME)
+
+
+@pytest.mark.parametrize(
+    ("part", "fault", "instances"),
+    [
+        ("logs", {"systemd_unit": "loki"}, ["loki", "logs", "10.0.0.7"]),
+        ("logs", {"kubernetes": {}}, ["loki"]),
+        ("logs", {"systemd_unit": "loki", "instances": ["a:1"]}, ["a:1"]),
+        ("host_detection", {"kubernetes": {}}, ["app-2"]),
+    ],
+)
+def test_instances_of_a_fault(part, fault, instances):
+    options = fault_options(part, settings(**{f"{part}_fault": {"host": "logs", **fault}}))
+    assert options["stop_condition"]["instances"] == instances
+
+
+@pytest.mark.parametrize(
+    ("fault", "expected"),
+    [({"systemd_unit": "openbao"}, True), ({"kubernetes": {"workload": "sts/vault"}}, True), ({"commands": {}}, False)],
+)
+def test_failing_requests_are_expected_only_if_the_ca_is_vault(fault, expected):
+    options = fault_options("certificates", settings(certificates_fault={"host": "ca", **fault}))
+    assert ({"alertname": "VaultRequestsFailing"} in options["stop_condition"]["expected_alerts"]) is expected
+
+
+def test_fault_passes_its_own_settings_on(tmp_path):
+    (tmp_path / "ca.pem").write_text("PEM")
+    fault = {"host": "a", "commands": {}, "folder": "/f", "cluster": "c", "expected_alerts": [{"team": "shop"}]}
+    login = {"alertmanager_options": {"url_password": "p"}, "alertmanager_ca_cert": str(tmp_path / "ca.pem")}
+    options = fault_options("host_detection", settings(host_detection_fault=fault, **login))
+    assert (options["name"], options["directory"]) == ("host-detection", "/f")
+    wanted = {"cluster": "c", "expected_alerts": [{"team": "shop"}], "url_password": "p", "ca_cert_content": "PEM"}
+    assert wanted.items() <= options["stop_condition"].items()
+    assert "stop_condition" not in fault_options("logs", settings(logs_fault={**fault, "alertmanagers": []}))
