@@ -73,6 +73,13 @@ plugins:
   type: list
   elements: str
   sample: [""]
+audit_stanzas:
+  description: Headers of the audit stanzas in the server's configuration. Null if the configuration cannot be read.
+  returned: success
+  type: list
+  elements: str
+  sample: ['audit "file" "main"']
+  version_added: 1.1.0
 key_ids:
   description: IDs of the seal keys in the server's configuration.
   returned: success

@@ -43,7 +43,13 @@ STREAMS = ("stdout", "discard", "/dev/stdout", "/dev/stderr")
 SYSLOG_SOCKETS = ("/dev/log", "/var/run/syslog", "/var/run/log")
 """The sockets that Go's log/syslog tries."""
 
-_RESULT = {"audit_devices": list, "plugins": list, "key_ids": [str], "kms": {"problem": str, "clock_offset": float}}
+_RESULT = {
+    "audit_devices": list,
+    "plugins": list,
+    "key_ids": [str],
+    "kms": {"problem": str, "clock_offset": float},
+    "audit_stanzas": [str],
+}
 
 
 def inspect_server(
@@ -79,6 +85,7 @@ def check_node(server: ServerProcess, seal_type: str, dependencies: Mapping[str,
             "audit_devices": [check_audit_device(item) for item in devices],
             "plugins": [check_plugin(plugin, config) for plugin in plugins],
             "key_ids": config.key_ids,
+            "audit_stanzas": config.audit_stanzas if config.readable else None,
             "kms": _check_kms(config.kms_url) if config.kms_url and not uses_proxy else {},
         }
 

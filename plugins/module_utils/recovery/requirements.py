@@ -146,6 +146,20 @@ def check_space(free_bytes: Mapping[str, int], state_size: Optional[int]) -> Che
     return Check(name, problems, detail=f"{needed_mib} MiB needed")
 
 
+def find_missing_stanzas(node_checks: Sequence[Mapping[str, Any]], expected: Sequence[str] | None) -> list[str]:
+    """Return a sentence for each node that lacks an audit stanza of another node. Any node can become the leader.
+
+    The restore checks the running nodes through the API. This check also covers the nodes that it stops.
+
+    Args:
+        node_checks: results of `node_checks.inspect_server`, each with its host in ``item``.
+        expected: the stanzas of the source cluster, or None if no manifest lists them.
+    """
+    known = {one["item"]: set(one["audit_stanzas"]) for one in node_checks if one.get("audit_stanzas") is not None}
+    needed = {name for names in known.values() for name in names if expected is None or name in expected}
+    return [f"{host} lacks {', '.join(sorted(needed - names))}." for host, names in known.items() if needed - names]
+
+
 def login_problems(method: str, options: Mapping[str, Any]) -> list[str]:
     """Return the errors in vault_recovery_auth. The login itself is possible only after the restore.
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the seal and the plugin directory from the configuration of a running server, without its secrets."""
+"""Read the seal, audit stanzas and plugin directory from the configuration of a running server, without its secrets."""
 
 from __future__ import annotations
 
@@ -32,19 +32,23 @@ class ServerConfig(NamedTuple):
     plugin_directory: str = ""
     key_ids: Sequence[str] = ()
     kms_url: str = ""
+    audit_stanzas: Sequence[str] = ()
 
 
 def read_config(server: ServerProcess, seal_type: str) -> ServerConfig:
     """Return the settings from the HCL or JSON files in the server's ``-config`` arguments. Raises nothing."""
     settings: dict[str, Any] = {}
     seal: dict[str, Any] = {}
+    stanzas: list[str] = []
     with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
         for text in _read_files(server.arguments):
             if text.lstrip().startswith("{"):
-                settings.update(load_json(text))
+                settings.update(content := load_json(text))
+                stanzas += _list_audit_stanzas(content.get("audit"))
                 seal.update(_merge(_merge(settings.get("seal")).get(seal_type)))
             else:
                 settings.update(read_settings(text))
+                stanzas += [header for header in read_stanzas(text) if header.startswith("audit")]
                 seal.update(read_stanzas(text).get(f'seal "{seal_type}"', {}))
         options = _KEY_OPTIONS.get(seal_type, {}).items()
         key_ids = [str(read_variable(server.environment, name) or seal.get(option, "")) for option, name in options]
@@ -55,7 +59,7 @@ def read_config(server: ServerProcess, seal_type: str) -> ServerConfig:
         if not url and region and seal_type == "awskms":
             url = f"https://kms.{region}.amazonaws.com"
         return ServerConfig(
-            bool(settings), str(settings.get("plugin_directory", "")), [*filter(None, key_ids)], url or ""
+            bool(settings), str(settings.get("plugin_directory", "")), [*filter(None, key_ids)], url or "", stanzas
         )
     return ServerConfig(readable=False)
 
@@ -66,7 +70,16 @@ def _read_files(arguments: Sequence[str]) -> Iterator[str]:
         yield from (read_regular(file, MAX_BYTES).decode() for file in files)
 
 
+def _list_audit_stanzas(block: Any) -> list[str]:
+    kinds = [item for part in _list_parts(block) for item in part.items()]
+    return [f'audit "{kind}" "{path.strip("/")}"' for kind, devices in kinds for path in _merge(devices)]
+
+
 def _merge(block: Any) -> dict[str, Any]:
-    """Return a configuration block as one dict. In HCL's JSON syntax, a block is an object or a list of objects."""
-    parts = block if isinstance(block, list) else [block or {}]
-    return {name: value for part in parts for name, value in part.items()}
+    """Return a configuration block as one dict."""
+    return {name: value for part in _list_parts(block) for name, value in part.items()}
+
+
+def _list_parts(block: Any) -> list[Any]:
+    """Return the objects of a block. In HCL's JSON syntax, a block is an object or a list of objects."""
+    return block if isinstance(block, list) else [block or {}]

@@ -123,7 +123,7 @@ def test_reads_a_configuration_directory_without_secrets(tmp_path: Path) -> None
     (tmp_path / "a.hcl").write_text('plugin_directory = "/p"\n# plugin_directory = "/old"')
     (tmp_path / "b.json").write_text('{"seal": [{"awskms": {"kms_key_id": "a", "region": "eu", "secret_key": "s"}}]}')
     server = SERVER._replace(arguments=["vault", "server", f"-config={tmp_path}"])
-    assert read_config(server, "awskms") == (True, "/p", ["a"], "https://kms.eu.amazonaws.com")
+    assert read_config(server, "awskms") == (True, "/p", ["a"], "https://kms.eu.amazonaws.com", [])
     assert read_config(server._replace(environment={"VAULT_AWSKMS_SEAL_KEY_ID": "b"}), "awskms").key_ids == ["b"]
 
 
@@ -178,7 +178,7 @@ def test_check_does_not_enter_a_process_that_reuses_the_id() -> None:
     "forged", [{"kms": 1}, {"kms": None}, {"plugins": [""]}, {"key_ids": [1]}, {"audit_devices": [1]}]
 )
 def test_forged_result_of_a_check_is_rejected(monkeypatch: pytest.MonkeyPatch, forged: dict[str, Any]) -> None:
-    result = {"audit_devices": [None], "plugins": [], "key_ids": [], "kms": {}}
+    result = {"audit_devices": [None], "plugins": [], "key_ids": [], "kms": {}, "audit_stanzas": None}
     monkeypatch.setattr(node_checks, "run_as_server", lambda *_arguments: result)
     assert node_checks.check_node(SERVER, "", {"audit_devices": [{}], "plugins": []}) == result
     result.update(forged)

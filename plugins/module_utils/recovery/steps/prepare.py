@@ -33,6 +33,7 @@ from ..journal import Journal
 from ..origin import check_origin, query_nodes
 from ..planner import plan_recovery
 from ..preflight import NOTHING, VERIFY
+from ..requirements import find_missing_stanzas
 from ..risks import assess, summarize
 from ..state import Operation, RunPlan
 from .hosts import needs_restart, on_hosts, read_ca, refuse_without_restart
@@ -243,6 +244,13 @@ def check_risks(context: Context) -> None:
             run["hosts"][url]: run["reports"][run["hosts"][url]] for url in context.running if url in run["hosts"]
         }
         checks = [{"item": host, **(one["server"] or {"msg": one["error"]})} for host, one in reports.items()]
+    missing = find_missing_stanzas(checks, (chosen.get("manifest") or Manifest()).get("audit_stanzas"))
+    if missing and not settings.allow_audit_removal and context.plan["action"] != VERIFY:
+        raise RecoveryError(
+            f"Cannot restore: the nodes have different audit stanzas. {' '.join(missing)} As the leader, OpenBao "
+            "removes any audit device that has no stanza. Copy the source cluster's audit stanzas to every node, and "
+            "restart OpenBao. To restore anyway, set vault_recovery_allow_audit_removal to true."
+        )
     clients = [context.client(url) for url in context.running]
     risks = assess(chosen, clients, checks, settings.shares, restored=context.plan["action"] == VERIFY)
     summary = context.clean(summarize(risks, settings.accepted_risks))
