@@ -3,7 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.back_up_configuration -e @recovery.yml --ask-vault-pass
 #
-# Run it after each deployment, and daily if you have a step-ca or a SPIRE server. See docs/guides/configuration-snapshots.md.
+# Run it after each deployment, and daily if you have a step-ca or a SPIRE server. See docs/guides/backups.md.
 #
 # vault_recovery_store, vault_recovery_other_stores  The stores, as in recover_vault.
 # configuration_age_recipients  Public age keys. Defaults to the age_recipients of each store.

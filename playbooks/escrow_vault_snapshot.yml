@@ -1,6 +1,6 @@
 ---
 # Create an escrow snapshot, which can be unsealed with recovery key shares instead of the KMS. Run this while the KMS
-# is available. Guide: docs/guides/vault-escrow-snapshots.md
+# is available. Guide: docs/guides/backups.md
 #
 #   ansible-playbook -i inventory custodes.security_dr.escrow_vault_snapshot -e vault_escrow_snapshot=/var/backups/vault/ \
 #     -e @escrow.yml --ask-vault-pass

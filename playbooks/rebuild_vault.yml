@@ -5,7 +5,7 @@
 #
 # The inventory needs the group `vault` with the old host names, and vault_api_addr for each host. Before it changes a host, the playbook lists the keys
 # that you must bring. It leaves a host with Raft data alone, so you can run it again. --check ends after that list.
-# See docs/guides/configuration-snapshots.md.
+# See docs/guides/backups.md.
 #
 # The variables are those of recover_vault. A variable of vault_server that you set replaces its saved value.
 #

@@ -11,7 +11,7 @@
 # controller. If the nodes are in the inventory, the playbook also connects to them. It then locks the nodes, so that
 # no other controller can start a recovery. It also reads the free disk space, checks whether the source cluster still runs, and
 # restores on the first node while the others are stopped. For Vault in Kubernetes, set vault_recovery_kubernetes instead: see
-# docs/guides/vault-on-kubernetes.md.
+# docs/guides/kubernetes.md.
 #
 # If the playbook fails or is killed, run it again to resume where it stopped.
 # --check shows the plan and changes nothing. The options are in roles/vault_recovery/meta/argument_specs.yml.

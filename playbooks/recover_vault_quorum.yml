@@ -10,7 +10,7 @@
 # with their old data. If the playbook is interrupted, run it again to resume. The options are in
 # roles/vault_quorum/meta/argument_specs.yml. The options for the key shares, the login and the canaries are the same as
 # for recover-vault.yml. For Vault in Kubernetes, set vault_recovery_kubernetes instead of the inventory, and name the lost
-# pods: see docs/guides/vault-on-kubernetes.md.
+# pods: see docs/guides/kubernetes.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

@@ -1,5 +1,5 @@
 ---
-# Permissions for a recovery of Vault in pods, see docs/guides/vault-on-kubernetes.md. A user with these permissions can run any command in every pod of the
+# Permissions for a recovery of Vault in pods, see docs/guides/kubernetes.md. A user with these permissions can run any command in every pod of the
 # namespace, so give them only to the operators of Vault.
 #
 #   kubectl --namespace vault apply --filename vault-recovery.yml

@@ -28,7 +28,7 @@ options:
         description:
           - V(filesystem) is a local or mounted directory. V(s3) is a bucket in S3 or in an S3-compatible service.
           - V(gcs) is a bucket in Google Cloud Storage, and V(azure) is a container in Azure Blob Storage.
-            C(docs/guides/backup-options.md) lists their options.
+            C(docs/reference/snapshot-stores.md) lists their options.
         type: str
         choices: [azure, filesystem, gcs, s3]
         required: true
@@ -40,14 +40,17 @@ options:
       interval_hours:
         description:
           - Hours between two copies in this store. By default, the store gets a copy in every run.
+          - The interval counts from this host's last copy. At least one required store must have no interval.
         type: float
       max_mib_per_second:
         description:
           - Limit for the average bandwidth of uploads and downloads. By default, there is no limit.
+          - The limit also slows down restore tests, drills and recoveries, so remove it for a real recovery.
         type: int
       age_recipients:
         description:
           - Public age keys. If set, snapshots and most of their manifests are encrypted before they leave the host.
+          - Only native age keys work, not SSH keys or plugins.
         type: list
         elements: str
       age_identity:
@@ -117,6 +120,7 @@ options:
       path:
         description:
           - Path to the directory of a V(filesystem) store. The module creates this directory, but not its parent.
+          - A missing parent can indicate an unmounted file system. A new directory has mode 0700.
         type: path
       bucket:
         description:
@@ -125,6 +129,7 @@ options:
       prefix:
         description:
           - Prefix of the object names in the bucket. Empty by default. Each cluster needs its own prefix.
+          - Objects in subdirectories of the prefix are ignored.
         type: str
       region:
         description:
@@ -187,6 +192,7 @@ options:
         description:
           - ID of the KMS key for V(aws:kms) encryption. If not set, S3 uses the AWS managed key instead of the bucket's
             default key. To use the default key of the bucket, set O(stores[].server_side_encryption=none).
+          - Do not use Vault's seal key, because the backups must stay readable if that key is lost.
           - For V(gcs), the resource name of a Cloud KMS key.
         type: str
       storage_class:
@@ -200,6 +206,7 @@ options:
       object_lock_mode:
         description:
           - Object lock mode, which protects the objects against deletion. The bucket must support object lock.
+          - The lock also applies to the manifest.
         type: str
         choices: [GOVERNANCE, COMPLIANCE]
       object_lock_days:

@@ -12,7 +12,7 @@ short_description: Pack the configuration, certificates and plugins of a host
 version_added: 1.0.0
 description:
   - Packs the files of Vault, OpenBao, step-ca, SPIRE, Prometheus, Alertmanager, Fluent Bit and this collection that
-    exist in their usual places. C(docs/guides/configuration-snapshots.md) lists them.
+    exist in their usual places. C(docs/reference/backup-rules.md) lists them.
   - Never packs a static seal key or an environment file.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

@@ -294,7 +294,7 @@ def test_lost_response_does_not_fail_the_upload(
     [
         ("unavailable", r"503 ServiceUnavailable: .* \(tried 2 times\)\. The service is overloaded or unavailable"),
         ("slow_down", r"503 SlowDown: Please reduce your request rate \(tried 2 times\)\. The service is overloaded"),
-        ("denied", r"403 AccessDenied: .*permissions listed in docs/guides/snapshot-stores\.md"),
+        ("denied", r"403 AccessDenied: .*permissions in docs/reference/snapshot-stores\.md"),
         ("expired", r"400 ExpiredToken: .*Check that the credentials are valid and have not expired"),
         ("hang", r"got no response: .*Check endpoint_url, region, network and firewall"),
         ("cut", r"got no response: .*Check endpoint_url, region, network and firewall"),

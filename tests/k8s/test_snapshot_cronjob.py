@@ -87,7 +87,7 @@ def run_job(kubernetes: Kubernetes, namespace: str, name: str) -> str:
 def test_jobs_take_snapshots_before_and_after_an_upgrade(
     kubernetes: Kubernetes, namespace: str, tmp_path: Path
 ) -> None:
-    variables, name = read_example("vault-snapshot-agent.md", "Vault on Kubernetes")
+    variables, name = read_example("kubernetes.md", "Take snapshots with a CronJob")
     manifest = tmp_path / "cronjob.yml"
     import_python(kubernetes, "lab/python")
     with Lab(address=kubernetes.node.host_address) as lab:
@@ -142,7 +142,7 @@ def test_jobs_take_snapshots_before_and_after_an_upgrade(
 
 def test_kustomize_applies_all_rendered_manifests(kubernetes: Kubernetes, tmp_path: Path) -> None:
     guide = (ROOT / "docs" / "guides" / "kubernetes.md").read_text()
-    (tmp_path / "kustomization.yml").write_text(guide.split("```yaml\n")[1].split("```")[0])
+    (tmp_path / "kustomization.yml").write_text(guide.split("```yaml\n# kustomization.yml\n")[1].split("```")[0])
     # Without quotes, this name is a number.
     namespace = "2024"
     overrides: dict[str, Any] = {
@@ -152,7 +152,7 @@ def test_kustomize_applies_all_rendered_manifests(kubernetes: Kubernetes, tmp_pa
         "fluent_bit_manifest_apply": False,
     }
     environment = {**FEWER_FORKS, "PWD": str(tmp_path)}
-    for source in (("vault-snapshot-agent.md", "Vault on Kubernetes"), ("logs.md",), ("monitoring.md",)):
+    for source in (("kubernetes.md", "Take snapshots with a CronJob"), ("logs.md",), ("monitoring.md",)):
         variables, name = read_example(*source)
         written = Playbook(variables, tmp_path / "run", None, name, environment).run(**overrides)
         assert written.rc == 0, written.output

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Follow docs/guides/vault-on-kubernetes.md on real pods, as a service account that has only the shipped Role."""
+"""Follow docs/guides/kubernetes.md on real pods, as a service account that has only the shipped Role."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from lab.processes import wait_for
 from lab.vault_pods import PODS, VaultPods
 
 ROLE = yaml.safe_load((ROOT / "manifests/rbac/vault-recovery.yml").read_text())
-GUIDE = (ROOT / "docs/guides/vault-on-kubernetes.md").read_text()
+GUIDE = (ROOT / "docs/guides/kubernetes.md").read_text()
 CANARY = "secret/dr/canary"
 
 

@@ -47,7 +47,7 @@ UNCHECKED = {
     **dict.fromkeys(("cd", "export", "read", "source"), "shell builtin"),
     **dict.fromkeys(("cp", "editor", "ssh"), "standard tool on every controller"),
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
-    "git": "it needs the repository's public address",
+    "git": "it needs the address of the reader's repository",
     "helm": "its options depend on the chart",
     "kubectl": "its options depend on the cluster",
     ".venv/bin/pytest": "it is part of the project's environment",

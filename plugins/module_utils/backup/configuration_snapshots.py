@@ -46,7 +46,7 @@ def _open(options: Mapping[str, Any], key: str) -> Store:
     if not options.get(key):
         raise ConfigurationError(
             f"A configuration snapshot is always encrypted, but the store has no {key}. Nothing was changed. See "
-            "docs/guides/configuration-snapshots.md."
+            "docs/guides/backups.md."
         )
     name = "path" if options["type"] == "filesystem" else "prefix"
     return open_store({**options, name: posixpath.join(options.get(name) or "", DIRECTORY)})

@@ -123,7 +123,7 @@ def run_job(
     """Run a backup. Return operational errors in the report instead of raising them.
 
     Args:
-        config: configuration, documented in docs/guides/vault-snapshots.md.
+        config: configuration, documented in docs/reference/backup-rules.md.
         environ: environment variables, such as VAULT_ADDR, for options that are not in config.
         check: only check Vault and every destination, and change nothing.
     """

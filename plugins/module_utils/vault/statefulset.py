@@ -124,7 +124,7 @@ class StatefulSet:
             raise KubectlError(
                 f"Cannot restart the pods of {self.name} safely: their cluster address is {self.cluster_address}. A "
                 "new pod has another IP address, but its Raft peers keep the old one. Nothing was changed. See "
-                "server.ha.clusterAddr in docs/guides/vault-on-kubernetes.md."
+                "server.ha.clusterAddr in docs/guides/kubernetes.md."
             )
 
     def check_recoverable(self) -> None:
@@ -148,7 +148,7 @@ class StatefulSet:
             raise KubectlError(
                 f"Cannot recover the StatefulSet {self.name}: its podManagementPolicy is OrderedReady, so Kubernetes "
                 "does not create a pod while a previous pod is sealed or empty. Nothing was changed. Change the policy "
-                "to Parallel as described in docs/guides/vault-on-kubernetes.md, then run this again."
+                "to Parallel as described in docs/guides/kubernetes.md, then run this again."
             )
 
     def _read_pod(self, pod: str) -> tuple[Optional[str], str]:

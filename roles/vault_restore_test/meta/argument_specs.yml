@@ -3,7 +3,7 @@ argument_specs:
   main:
     short_description: Prove the newest Vault snapshot by restoring it
     description:
-      - Installs the agent and a systemd timer that runs C(custodes restore-test). C(docs/guides/vault-restore-test.md) describes the setup in Vault.
+      - Installs the agent and a systemd timer that runs C(custodes restore-test). C(docs/guides/backups.md) describes the setup in Vault.
     options:
       vault_restore_test_state:
         description: V(absent) removes the restore test. It also removes the agent, unless another agent command is configured.

@@ -79,7 +79,9 @@ argument_specs:
           holds data.
         type: str
       vault_server_listen_address:
-        description: Address and port on which the node listens for requests. The default is port 8200 on all addresses.
+        description:
+          - Address and port on which the node listens for requests. The default is port 8200 on all addresses.
+          - The default includes IPv6 if C(vault_api_addr) has an IPv6 address, which must be in brackets.
         type: str
       vault_server_cluster_listen_address:
         description: Address and port on which the node listens for other nodes. The default is port 8201 on all

@@ -70,6 +70,8 @@ argument_specs:
         description: >-
           Credentials used on the controller to create the policy and the AppRole. Accepts the same options as the Vault
           modules. If empty, the role does not manage the policy or the AppRole.
+          Besides writing those, the credentials need C(update) on C(secret-id/lookup), C(secret-id-accessor/lookup) and C(secret-id-accessor/destroy)
+          below the AppRole. For a lifetime, they need C(read) and C(sudo) on C(sys/auth/approle/tune), or on C(sys/auth/token/tune) if the mount is missing.
         type: dict
         no_log: true
         default: {}
@@ -89,6 +91,7 @@ argument_specs:
         description: >-
           Networks from which the AppRole can log in, such as V(192.0.2.10/32). If empty, the role binds the secret ID of a Vault node to
           the IP address in the node's own URL. On other hosts, the secret ID works from any address, and the role warns.
+          A change immediately applies to all secret IDs and new tokens. To allow every address, list V(0.0.0.0/0) and V(::/0).
         type: list
         elements: str
         default: []
@@ -96,6 +99,7 @@ argument_specs:
         description: >-
           Lifetime of a secret ID in seconds. V(0) means that it does not expire, and the role warns. Each run of the role replaces a secret ID that has
           passed half of its lifetime. If the role does not run before the secret ID expires, backups fail.
+          The role also replaces a secret ID with another lifetime, and rejects a value above the mount's maximum lease TTL (32 days by default).
         type: int
         default: 0
       vault_snapshot_on_calendar:
@@ -120,7 +124,9 @@ argument_specs:
         description: Directory for the lock file and for metadata about the last valid snapshot. The default is C(/var/lib/custodes/vault-snapshot[-NAME]).
         type: path
       vault_snapshot_metrics_directory:
-        description: Directory that the node_exporter textfile collector reads. If empty, the agent writes no metrics.
+        description: >-
+          Directory that the node_exporter textfile collector reads. If empty, the agent writes no metrics. Outside of C(/var/lib/prometheus),
+          only root may write to its parent directories, because a link in place of the directory prevents the service from starting.
         type: str
         default: /var/lib/prometheus/node-exporter
       vault_snapshot_python:

@@ -4,7 +4,7 @@
   ansible.builtin.fail:
     msg: >-
       Cannot write the CronJob: vault_snapshot_kubernetes_image is empty. Nothing was written. Set it to an image with
-      Python, hvac, boto3 and requests, as described in docs/guides/vault-snapshot-agent.md.
+      Python, hvac, boto3 and requests, as described in docs/guides/kubernetes.md.
   when: vault_snapshot_kubernetes_image | length == 0
 
 - name: Fail if the ConfigMap would contain a secret

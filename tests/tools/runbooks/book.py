@@ -20,12 +20,11 @@ APPENDIX = (
     "drills",
     "vault-recovery",
     "recovery-locks",
-    "vault-server",
-    "configuration-snapshots",
+    "servers",
+    "backups",
     "vault-lost-window",
     "vault-secrets-recovery",
-    "vault-on-kubernetes",
-    "openbao",
+    "kubernetes",
 )
 """Guides that a runbook needs during an incident."""
 PAGES = [

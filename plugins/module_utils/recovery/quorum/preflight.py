@@ -130,7 +130,7 @@ def _check_lost_volumes(lost_nodes: Sequence[Node], count: int) -> list[str]:
     problem = (
         f"The lost pods {', '.join(names)} still have their volumes. Kubernetes starts these pods again as soon as it "
         "can, and they would form a second cluster. Nothing was changed. If the pods can start again, wait for them. "
-        "Otherwise replace their volumes as described in docs/guides/vault-on-kubernetes.md, and run this again."
+        "Otherwise replace their volumes as described in docs/guides/kubernetes.md, and run this again."
     )
     return [problem] if len(names) * 2 > count else []
 
