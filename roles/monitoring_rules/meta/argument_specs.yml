@@ -47,7 +47,7 @@ argument_specs:
       monitoring_rules_runbook_url:
         description: >-
           URL of the directory with your copy of C(docs/runbooks/alerts). If the URL contains C({name}), the role replaces that
-          with the name of the page, such as C(vault-down). If empty, the alerts link to the repository of the collection.
+          with the name of the page, such as C(vault-down). If empty, the links follow the inventory variable C(custodes_docs_url).
         type: str
         default: ""
       monitoring_rules_expected_targets:

@@ -16,14 +16,15 @@
   custodes.security_dr.safe_file:
     path: "{{ monitoring_rules_dashboard_directory }}/security-infrastructure.json"
     content: "{{ (__monitoring_rules_json | replace(__monitoring_rules_default_link, __monitoring_rules_link | to_json)
-      if monitoring_rules_runbook_url else __monitoring_rules_json) | b64encode }}"
+      if __monitoring_rules_runbook_url else __monitoring_rules_json) | b64encode }}"
     mode: "0644"
   vars:
     __monitoring_rules_json: "{{ lookup('ansible.builtin.file', 'security-infrastructure.json', rstrip=false) }}"
     # Grafana replaces ${__value.text} with the name of the runbook.
     __monitoring_rules_default_link: '"https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/${__value.text}.md"'
     __monitoring_rules_link: >-
-      {{ (monitoring_rules_runbook_url if '{name}' in monitoring_rules_runbook_url else monitoring_rules_runbook_url.rstrip('/') ~ '/{name}.md')
+      {{ (__monitoring_rules_runbook_url if '{name}' in __monitoring_rules_runbook_url
+      else __monitoring_rules_runbook_url.rstrip('/') ~ '/{name}.md')
       | replace('{name}', '${__value.text}') }}
   diff: "{{ ansible_diff_mode and not __monitoring_rules_dashboard.exposed | default(true) }}"
   when: __monitoring_rules_present and monitoring_rules_dashboard_directory | length > 0

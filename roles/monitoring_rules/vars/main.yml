@@ -11,10 +11,13 @@ __monitoring_rules_external_components: {vault_snapshot: vault-snapshot, host_de
 # Your job names and labels apply to the rules of all roles.
 __monitoring_rules_all_rules:
   groups: "{{ query('ansible.builtin.file', *__monitoring_rules_sources.values()) | map('from_yaml') | map(attribute='groups') | flatten }}"
+__monitoring_rules_docs_url: "{{ custodes_docs_url | default('', true) }}"
+__monitoring_rules_runbook_url: >-
+  {{ monitoring_rules_runbook_url or (__monitoring_rules_docs_url and __monitoring_rules_docs_url.rstrip('/') ~ '/runbooks/alerts') }}
 __monitoring_rules_customized: >-
   {{ __monitoring_rules_all_rules | custodes.security_dr.monitoring_rules(monitoring_rules_components
   | difference(__monitoring_rules_external_components), monitoring_rules_name, monitoring_rules_jobs, monitoring_rules_labels,
-  overrides=monitoring_rules_overrides, runbook_url=monitoring_rules_runbook_url, expected_targets=monitoring_rules_expected_targets,
+  overrides=monitoring_rules_overrides, runbook_url=__monitoring_rules_runbook_url, expected_targets=monitoring_rules_expected_targets,
   scrape_configs=__monitoring_rules_scrape_configs, installed=__monitoring_rules_installed,
   other_jobs=not monitoring_rules_install | bool or 'scrape_config_files' in monitoring_rules_config) }}
 __monitoring_rules_installed: >-
@@ -96,6 +99,7 @@ __monitoring_rules_rule_settings:
   monitoring_rules_labels: "{{ monitoring_rules_labels }}"
   monitoring_rules_overrides: "{{ monitoring_rules_overrides }}"
   monitoring_rules_runbook_url: "{{ monitoring_rules_runbook_url }}"
+  custodes_docs_url: "{{ __monitoring_rules_docs_url }}"
 __monitoring_rules_inline_secrets: "{{ __monitoring_rules_public_settings | custodes.security_dr.inline_secrets }}"
 __monitoring_rules_scrape_jobs: "{{ monitoring_rules_targets | dict2items | selectattr('value') | map(attribute='key') | sort }}"
 __monitoring_rules_reload:
