@@ -1,0 +1,225 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run the steps of docs/examples/rollout on ten hosts with systemd. S3, KMS, Loki and the receivers are simulated."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import hvac
+import pytest
+import yaml
+from lab import Lab
+from lab.backup import documented_recovery_policy
+from lab.binaries import VAULT, binary
+from lab.canary import GUIDE as MONITORING_GUIDE
+from lab.documented import ROOT, commands
+from lab.fluent_bit import WHERE_FROM, fluent_bit_binary, portable_fluent_bit
+from lab.hosts import USER, Hosts, debs, wheels
+from lab.loki import SIMULATION
+from lab.processes import wait_for
+from lab.restored import read_policy
+from lab.seed import create_approle
+
+EXAMPLE = ROOT / "docs" / "examples" / "rollout"
+GROUPS = yaml.safe_load((EXAMPLE / "inventory" / "hosts.yml").read_text())
+NAMES = sorted({name for group in GROUPS.values() for name in group["hosts"]})
+STEPS = [commands(step) for step in (EXAMPLE / "README.md").read_text().split("\n1. ")[1:]]
+PACKAGES = ("prometheus", "prometheus-alertmanager", "prometheus-node-exporter", "prometheus-blackbox-exporter")
+PREPARE_HOST = """
+ip route del default
+cp /srv/files/ca.pem /usr/local/share/ca-certificates/lab.crt
+update-ca-certificates
+printf '[global]\\nno-index = true\\nfind-links = /srv/wheels\\n' > /etc/pip.conf
+echo 'deb [trusted=yes] file:/srv/debs ./' > /etc/apt/sources.list
+mkdir -p /var/lib/apt/lists/partial
+"""
+START_LOKI = """
+cat > /etc/systemd/system/loki.service <<END
+[Service]
+StateDirectory=loki
+ExecStart=/usr/bin/python3 -I /srv/loki --address 0.0.0.0 --port 3100 --data /var/lib/loki \
+    --cert /srv/files/%H.pem --key /srv/files/%H.key
+END
+systemctl start loki
+"""
+
+
+class Operator:
+    """A copy of the example with the lab's addresses, and a shell in which the names of the hosts resolve."""
+
+    def __init__(self, directory: Path, hosts: Hosts, lab: Lab) -> None:
+        self.directory, self.hosts, self.lab = directory, hosts, lab
+        self.secrets = {"vaulted_aws_id": lab.moto.access_key, "vaulted_aws_secret": lab.moto.secret_key}
+        self.recovery_login: dict[str, str] = {}
+        self.environment = {
+            **lab.moto.environment,
+            "PATH": os.pathsep.join([str(directory / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]),
+            "HOME": str(directory),
+            "LANG": "C.UTF-8",
+            "ANSIBLE_COLLECTIONS_PATH": str(ROOT / ".venv" / "collections"),
+            "ANSIBLE_ASK_VAULT_PASS": "false",
+            "ANSIBLE_VAULT_PASSWORD_FILE": str(directory / "password"),
+            "AWS_EC2_METADATA_DISABLED": "true",
+            "VAULT_ADDR": "https://vault-1:8200",
+            "VAULT_CACERT": str(directory / "files" / "ca.pem"),
+        }
+
+    def prepare(self) -> None:
+        """Meet the prerequisites, and replace the example's placeholders."""
+        lab, directory = self.lab, self.directory
+        shutil.copy(lab.authority.ca_file, directory / "files" / "ca.pem")
+        for host in self.hosts.hosts:
+            files = lab.authority.issue(host.name, [host.name, host.address])
+            for source, suffix in zip(files, ("pem", "key"), strict=True):
+                shutil.copy(source, directory / "files" / f"{host.name}.{suffix}")
+            self.hosts.run(host.name, "sh", "-ec", PREPARE_HOST + (START_LOKI if "app" in host.name else ""))
+        for name in GROUPS["vault"]["hosts"]:
+            self.hosts.run("dr-1", "ip", "route", "add", "prohibit", self.hosts.host(name).address)
+        lab.moto.create_bucket("vault-snapshots", versioned=True)
+        with binary(VAULT).open("rb") as program:
+            checksum = hashlib.file_digest(program, "sha256").hexdigest()
+        replacements = {
+            r"https://(s3|kms)\.example\.com": lab.moto.endpoint,
+            r"https://pager\.example\.com/arrived": f"{lab.receiver.http}/control/pager/alerts",
+            r"https://(pager|chat|ping|hooks|docs)\.example\.com": rf"{lab.receiver.https}/\1",
+            r"\.example\.com": "",
+            "eu-central-1": lab.moto.region,
+            "KEY_ID,": f"{lab.moto.key_id},",
+            "CHECKSUM": checksum,
+        }
+        for file in directory.rglob("*.yml"):
+            for pattern, value in replacements.items():
+                file.write_text(re.sub(pattern, value, file.read_text()))
+        (directory / "password").write_text("lab")
+        names = "".join(f"{host.address} {host.name}\n" for host in self.hosts.hosts)
+        (directory / "hosts").write_text(f"127.0.0.1 localhost\n{names}")
+        (directory / "bin").mkdir()
+        (directory / "bin" / "vault").symlink_to(binary(VAULT))
+        options = "-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o LogLevel=ERROR"
+        ssh = f'#!/bin/sh\nexec {shutil.which("ssh")} -F none -l {USER} -i {self.hosts.key_file} {options} "$@"\n'
+        (directory / "bin" / "ssh").write_text(ssh)
+        (directory / "bin" / "ssh").chmod(0o755)
+
+    def run(self, command: str) -> str:
+        """Run a command line, and return its output."""
+        print(f"$ {command}", flush=True)
+        names = ["bwrap", "--dev-bind", "/", "/", "--ro-bind", str(self.directory / "hosts"), "/etc/hosts"]
+        result = subprocess.run(
+            [*names, "bash", "-eo", "pipefail", "-c", command],
+            cwd=self.directory,
+            env=self.environment,
+            input="",
+            capture_output=True,
+            text=True,
+            timeout=1200,
+            check=False,
+        )
+        assert result.returncode == 0, f"{command}\n{result.stdout[-6000:]}{result.stderr}"
+        return result.stdout
+
+    def follow(self, number: int) -> str:
+        """Run the commands of a step, and do what the operator would type. Return the output of the last command."""
+        output = ""
+        for command in STEPS[number - 1]:
+            if command.text.startswith("ansible-vault create"):
+                self.write_secrets()
+            elif command.text.startswith("editor"):
+                self.complete_kit()
+            elif not command.text.startswith(("export", "read")):
+                output = self.run(command.text)
+        return output
+
+    def write_secrets(self) -> None:
+        (self.directory / "inventory/group_vars/all/secrets.yml").write_text(json.dumps(self.secrets))
+        self.run("ansible-vault encrypt inventory/group_vars/all/secrets.yml")
+
+    def complete_kit(self) -> None:
+        file = self.directory / "recovery-kit" / "recovery.yml"
+        missing = {"vault_recovery_canaries": ["secret/dr/canary"], "vault_recovery_auth": self.recovery_login}
+        file.write_text(yaml.safe_dump(yaml.safe_load(file.read_text()) | missing))
+
+    def log_in(self, token: str) -> hvac.Client:
+        self.environment["VAULT_TOKEN"] = token
+        address = self.hosts.host("vault-1").address
+        client = hvac.Client(f"https://{address}:8200", token, verify=str(self.lab.authority.ca_file))
+        client.session.trust_env = False
+        return client
+
+    def create_logins(self, client: hvac.Client) -> None:
+        """Create the three AppRoles with the policies of their guides."""
+        client.sys.enable_auth_method("approle")
+        for mount, path in (("secret", "dr/canary"), ("custodes-canary", "read")):
+            client.sys.enable_secrets_engine("kv-v2", mount)
+            self.run(f"until vault kv put {mount}/{path} value=ok; do sleep 1; done")
+        recovery = create_approle(client, "recovery", "recovery", documented_recovery_policy())
+        self.recovery_login = {"auth_method": "approle", "role_id": recovery.role_id, "secret_id": recovery.secret_id}
+        name = "custodes-restore-test"
+        restore = create_approle(client, name, name, read_policy(name))
+        client.write(f"auth/approle/role/{name}", role_id=name, secret_id_bound_cidrs="192.0.2.1/32")
+        policy = re.findall(r"(?s)```hcl\n(.*?)```", MONITORING_GUIDE.read_text())[0]
+        canary = create_approle(client, "custodes-canary", "custodes-canary", policy)
+        self.secrets |= {
+            "vaulted_restore_secret_id": restore.secret_id,
+            "vaulted_canary_role_id": canary.role_id,
+            "vaulted_canary_secret_id": canary.secret_id,
+        }
+        self.write_secrets()
+
+
+@pytest.fixture
+def operator(tmp_path: Path) -> Iterator[Operator]:
+    directory = shutil.copytree(EXAMPLE, tmp_path / "site")
+    mounts = {
+        binary(VAULT): "/opt/dist/vault",
+        SIMULATION: "/srv/loki",
+        debs(*PACKAGES): "/srv/debs",
+        wheels(): "/srv/wheels",
+        directory / "files": "/srv/files",
+    }
+    if fluent_bit_binary():
+        mounts[portable_fluent_bit(tmp_path / "fluent-bit")] = "/opt/fluent-bit/bin"
+    with Hosts(tmp_path, NAMES, mounts) as hosts, Lab(address=hosts.gateway) as lab:
+        operator = Operator(directory, hosts, lab)
+        operator.prepare()
+        yield operator
+
+
+def test_rollout(operator: Operator) -> None:
+    assert (len(NAMES), len(STEPS)) == (10, 12)
+    operator.follow(1)
+    client = operator.log_in(re.findall(r"Root Token: (\S+)", operator.follow(2))[0])
+    wait_for("there is a leader", lambda: client.sys.read_health_status().status_code == 200, 120)
+    wait_for("all nodes vote", lambda: len(client.read("sys/storage/raft/autopilot/state")["data"]["voters"]) == 3, 180)
+    assert operator.follow(3).count("true") == 3
+    operator.create_logins(client)
+    operator.follow(4)
+    assert "Restore test passed" in operator.follow(5)
+    assert "verified" in operator.follow(6)
+    operator.follow(7)
+    assert "Alerting works" in operator.follow(8)
+    assert operator.lab.receiver.arrived("pager/alerts")
+    assert operator.lab.receiver.arrived("chat/alerts")
+    if fluent_bit_binary():
+        operator.follow(9)
+    else:
+        print(f"Measured: the log pipeline and its drill were not run, because Fluent Bit is missing. {WHERE_FROM}")
+        drill = operator.directory / "drill.yml"
+        drill.write_text(drill.read_text().replace("[vault, logs, ", "[vault, "))
+    operator.follow(10)
+    operator.follow(11)
+    wait_for("the heartbeat fires", lambda: "Watchdog" in operator.run(STEPS[10][-1].text), 120)
+    docs = f"{operator.lab.receiver.https}/docs/security_dr/docs"
+    assert f"{docs}/runbooks/alerts/vault-down.md" in operator.run("ssh mon-1 curl -s localhost:9090/api/v1/rules")
+    assert f"{docs}/guides/monitoring.md" in operator.run("ssh bastion systemctl cat custodes-watchdog.service")
+    operator.follow(12)
+    assert list((operator.directory / "dr-drills").rglob("*.json"))
