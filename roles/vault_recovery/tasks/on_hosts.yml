@@ -1,5 +1,5 @@
 ---
-- name: "On the hosts: {{ vault_recovery_result.request.title }}"
+- name: "On the hosts: {{ vault_recovery_result.request.title | default('skipped') }}"
   custodes.security_dr.vault_recovery_request:
     name: "{{ item.name }}"
     options: "{{ item.options }}"
@@ -10,7 +10,8 @@
   become: true
   vars:
     ansible_python_interpreter: "{{ hostvars[item.host].ansible_python_interpreter | default('auto') }}"
-  loop: "{{ vault_recovery_result.request.operations }}"
+  # There is no request if the step before was skipped, as in rebuild_vault with --check.
+  loop: "{{ vault_recovery_result.request.operations | default([]) }}"
   loop_control:
     label: "{{ item.name }}"
   register: __vault_recovery_answers
