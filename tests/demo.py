@@ -70,7 +70,7 @@ def start(lab: Lab, progress: Progress) -> tuple[VaultCluster, Seed]:
         cluster.initialize(wait_voters=False)
         # By default, a new node must be healthy for 10 s before it votes. The snapshot includes this setting.
         cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
-    with progress.task("Enable the audit log, write secrets, policies and logins, and connect a database"):
+    with progress.task("Enable the audit log, write secrets and logins, and connect a database"):
         enable_audit(cluster, cluster.directory)
         seeded = seed(cluster, lab)
     if not seeded.dynamic_canaries:
@@ -104,7 +104,6 @@ def recover(lab: Lab, progress: Progress, inventory: Path, seeded: Seed, store: 
         f"recovery.json: vault_recovery_snapshot=latest, vault_recovery_store=s3://{store['bucket']}/{store['prefix']},"
         " a login, canaries"
     )
-    progress.note("Steps that this recovery does not need, such as unsealing, are not shown.")
     try:
         progress.play(Playbook(variables, directory, inventory, RECOVER_VAULT))
     finally:
@@ -215,7 +214,7 @@ def demo(lab: Lab, progress: Progress) -> None:
         change_cluster(lab, cluster, leaked)
     with progress.task("Kill all three nodes, delete their data, start new, empty nodes"):
         cluster.wipe_and_start()
-    progress.part("Recover the cluster from the newest snapshot in S3, with the playbook recover-vault.yml")
+    progress.part("Recover the cluster from the newest snapshot in S3, with the playbook recover_vault.yml")
     record = recover(lab, progress, inventory, seeded, store)
     progress.part("Read secrets with a token that the lost cluster had issued")
     with progress.task("Read a secret from every node"):

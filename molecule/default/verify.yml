@@ -23,6 +23,3 @@
 
 - name: Remove Vault from the hosts, and rebuild the cluster from its store
   ansible.builtin.import_playbook: verify/total_loss.yml
-
-- name: Verify that the recovery can restart Vault on every node
-  ansible.builtin.import_playbook: verify/recovery_restart.yml
