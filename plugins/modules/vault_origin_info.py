@@ -11,8 +11,7 @@ module: vault_origin_info
 short_description: Query the cluster ID of Vault nodes, from a host without hvac
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/recover-vault.yml) on the fresh nodes, to check whether the cluster that a snapshot was taken
-    from is still running.
+  - Checks whether the cluster that a snapshot was taken from is still running. Run it on the fresh nodes.
   - Queries C(sys/health) without a token and without a proxy.
   - The module does not fail if a node is unreachable.
 author: the custodes.security_dr authors (@custodes)

@@ -11,7 +11,7 @@ module: vault_recovery_identity_info
 short_description: Recognize the cluster that has the data of a snapshot
 version_added: 1.1.0
 description:
-  - Used by C(playbooks/recover-vault.yml) to resume the restore of a snapshot that has no manifest.
+  - Recognizes the cluster that was restored from a snapshot that has no manifest.
   - Searches the snapshot for the UUIDs of the secrets engines that the token may use. The token needs no additional
     permission.
 author: the custodes.security_dr authors (@custodes)

@@ -11,8 +11,7 @@ module: vault_recovery_lock
 short_description: Lock a Vault node for one recovery and read its free space
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/recover-vault.yml). Creates a lock on the host, which prevents another controller from
-    recovering the same cluster at the same time.
+  - Creates a lock on the host, which prevents another controller from recovering the same cluster at the same time.
   - The module does not fail if another recovery holds the lock, or if the lock cannot be created.
     M(custodes.security_dr.vault_recovery_record) evaluates the results of all nodes.
   - The host needs only Python.

@@ -11,8 +11,7 @@ module: vault_recovery_marker
 short_description: Prove that a restore replaced the data of a cluster
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/recover-vault.yml). Creates a marker in the cluster before a restore, and checks afterwards that
-    the marker no longer exists.
+  - Creates a marker in the cluster before a restore, and checks afterwards that the marker no longer exists.
   - The marker is a response-wrapping token that contains no secret and expires after 30 days.
   - The module does not fail if it cannot create or look up the marker. It returns the reason in RV(problem).
 author: the custodes.security_dr authors (@custodes)

@@ -11,8 +11,7 @@ module: vault_recovery_node_check
 short_description: Check that a node meets the requirements of a snapshot
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/recover-vault.yml). Checks the external plugins, the seal, and the destinations that the audit
-    devices write to.
+  - Checks the external plugins, the seal, and the destinations that the audit devices write to.
   - The checks run as the same user as the running server, and in the server's mount and network namespaces. The host
     needs Linux and Python, and the task needs root. SELinux, AppArmor and systemd's C(IPAddressDeny) are not applied.
 author: the custodes.security_dr authors (@custodes)

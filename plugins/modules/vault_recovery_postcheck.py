@@ -11,8 +11,7 @@ module: vault_recovery_postcheck
 short_description: Find the parts of a recovered cluster that do not work
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/recover-vault.yml). Reports failed audit devices, sealed namespaces, missing plugins, failed
-    database connections and revoked leases.
+  - Reports failed audit devices, sealed namespaces, missing plugins, failed database connections and revoked leases.
   - The module does not fail if the token lacks a permission. It lists the affected check in RV(unchecked).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

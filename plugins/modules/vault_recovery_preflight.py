@@ -11,9 +11,9 @@ module: vault_recovery_preflight
 short_description: Plan the recovery of a Vault cluster from a snapshot
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/recover-vault.yml). Compares the state of every node with the snapshot and with the journal of a
-    previous run. Returns the steps of the recovery, or fails with the reasons for the refusal. Changes no data in
-    Vault, but may unseal the temporary cluster of a previous run.
+  - Compares the state of every node with the snapshot and with the journal of a previous run. Returns the steps of the
+    recovery, or fails with the reasons for the refusal. Changes no data in Vault, but may unseal the temporary cluster
+    of a previous run.
   - Fails if the cluster holds data, unless O(confirm) is the name of that cluster.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

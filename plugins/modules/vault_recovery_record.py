@@ -11,9 +11,8 @@ module: vault_recovery_record
 short_description: Write the journal and the record of a Vault recovery
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/recover-vault.yml). Holds the lock that prevents a second recovery. Records each step with its
-    time, so that a later run can resume an interrupted run. Writes the recovery record as JSON, as Markdown and as a
-    self-contained HTML page.
+  - Holds the lock that prevents a second recovery. Records each step with its time, so that a later run can resume an
+    interrupted run. Writes the recovery record as JSON, as Markdown and as a self-contained HTML page.
   - Each of these files has mode 0600. If the page cannot be written, the task issues a warning but does not fail.
   - The action always runs on the controller, in the ansible-playbook process.
   - The lock belongs to the ansible-playbook process. It is released when that process exits, even if the process is

@@ -11,8 +11,8 @@ module: vault_recovery_risk_info
 short_description: Find the risks of restoring a snapshot on these nodes
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/recover-vault.yml). Checks a snapshot's audit devices, plugins, seal key, key shares and leases
-    for risks on these nodes. Also checks the clocks.
+  - Checks a snapshot's audit devices, plugins, seal key, key shares and leases for risks on these nodes. Also checks
+    the clocks.
   - The key shares are checked locally and are not sent to a node.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

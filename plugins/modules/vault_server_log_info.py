@@ -11,8 +11,8 @@ module: vault_server_log_info
 short_description: Search a Vault server's log for the reason it does not serve requests
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/recover-vault.yml). Runs a command that prints the log of Vault or OpenBao, and searches it for
-    known causes. The module returns only one log line, and redacts any tokens and passwords in it.
+  - Runs a command that prints the log of Vault or OpenBao, and searches it for known causes. The module returns only
+    one log line, and redacts any tokens and passwords in it.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes.info

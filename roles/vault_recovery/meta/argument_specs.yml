@@ -8,7 +8,7 @@ argument_specs:
   begin:
     short_description: Start a recovery and choose the snapshot
     description:
-      - Each of the seven steps has its own task file, and all use these options. C(playbooks/recover-vault.yml) runs them in order.
+      - Each of the seven steps has its own task file, and all use these options. C(playbooks/recover_vault.yml) runs them in order.
     options:
       vault_recovery_nodes:
         description: API addresses of all nodes. The default is C(vault_api_addr) of each host in the inventory group
@@ -152,7 +152,7 @@ argument_specs:
         type: int
         default: 93600
       vault_recovery_wait_timeout:
-        description: Timeout in seconds for each task that waits for the nodes.
+        description: Timeout in seconds for each wait for the nodes.
         type: int
         default: 120
       vault_recovery_redundancy_timeout:
@@ -188,20 +188,18 @@ argument_specs:
         default: ""
       vault_recovery_stop_command:
         description:
-          - Command that stops Vault on a node. It runs with C(become). The playbook stops all empty nodes but the first,
-            restores on that node, and restarts it.
-            Each address in O(vault_recovery_nodes) must be the C(vault_api_addr) of a host in the C(vault) inventory
-            group.
-          - The default is C(systemctl stop vault) or C(systemctl stop openbao).
+          - Command that stops Vault on a node. It runs with C(become). A host variable overrides it. The default is
+            C(systemctl stop vault) or C(systemctl stop openbao).
+          - If every node is a host in the C(vault) inventory group, the playbook stops all empty nodes but the first.
+            It restores on the first node, restarts that node, and starts the others.
         type: str
       vault_recovery_start_command:
-        description: Command that starts Vault on a node after O(vault_recovery_stop_command). The default is C(systemctl start vault) or
-          C(systemctl start openbao).
+        description: Command that starts Vault on a node after O(vault_recovery_stop_command), or when a resumed recovery finds the node down.
+          The default is C(systemctl start vault) or C(systemctl start openbao).
         type: str
       vault_recovery_data_path:
         description: Vault's data directory, if the preflight cannot find it in the running server. The preflight checks its free space.
-          The default is C(/opt/vault/data), or
-          C(/opt/openbao/data) if C(vault_product) is V(openbao).
+          The default is C(/opt/vault/data), or C(/opt/openbao/data) for OpenBao.
         type: str
       vault_recovery_allow_audit_removal:
         description: Whether to restore even if OpenBao would remove audit devices that have no C(audit) stanza in the

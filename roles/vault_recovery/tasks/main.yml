@@ -5,4 +5,4 @@
   ansible.builtin.fail:
     msg: >-
       Cannot run the role custodes.security_dr.vault_recovery alone: it works only through this collection's playbooks. Nothing was done. Run
-      ansible-playbook custodes.security_dr.recover_vault, which is playbooks/recover-vault.yml.
+      ansible-playbook custodes.security_dr.recover_vault, which is playbooks/recover_vault.yml.
