@@ -3,7 +3,7 @@
 #
 #   ansible-playbook custodes.security_dr.recover_vault_secrets -e @secrets.yml --ask-vault-pass -e vault_secrets_paths=secret/payments/db
 #
-# With --check, the playbook ends after the comparison. See docs/guides/vault-secrets-recovery.md.
+# With --check, the playbook ends after the comparison. See docs/reference/single-secrets.md.
 #
 # vault_secrets_paths  Objects to compare and restore: a list, or one path. A final slash selects a directory, and * matches any text.
 # vault_secrets_vault  Connection and login options for the live cluster, as in the Vault modules. By default, VAULT_ADDR and your token.

@@ -3,7 +3,7 @@
 #
 #   ansible-playbook custodes.security_dr.review_lost_window -e @lost-window.yml --ask-vault-pass
 #
-# Without vault_lost_window_until, or with --check, the playbook changes nothing. See docs/guides/vault-lost-window.md.
+# Without vault_lost_window_until, or with --check, the playbook changes nothing. See docs/reference/lost-window.md.
 #
 # vault_lost_window_sources  Files and backends with the audit log, such as [{name: nodes, type: audit_file, url: /root/audit-logs}].
 # vault_lost_window_vault  Connection and login options for the restored cluster, as in the Vault modules. By default, VAULT_ADDR and your token.

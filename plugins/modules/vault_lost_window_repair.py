@@ -66,7 +66,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 record:
-  description: Content of C(lost-window.json). C(docs/guides/vault-lost-window.md) describes the fields.
+  description: Content of C(lost-window.json). C(docs/reference/lost-window.md) describes the fields.
   returned: success
   type: dict
   sample: {review_id: 9f86d081884c7d65, cluster: {name: prod}, changes: [], withdrawals: []}

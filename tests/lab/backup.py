@@ -22,7 +22,7 @@ RECOVERY_ROLE = "auth/approle/role/recovery"
 
 def documented_recovery_policy() -> str:
     """Return the policy in the recovery guide, with access to the lab's canaries."""
-    blocks = re.findall(r"```hcl\n(.*?)```", (ROOT / "docs/guides/vault-recovery.md").read_text(), re.DOTALL)
+    blocks = re.findall(r"```hcl\n(.*?)```", (ROOT / "docs/guides/recovery.md").read_text(), re.DOTALL)
     return "".join(blocks) + 'path "kv1/dr/*" { capabilities = ["read"] }'
 
 

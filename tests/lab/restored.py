@@ -28,7 +28,7 @@ from .vault import VaultCluster
 
 def read_policy(name: str) -> str:
     """Return the policy that a guide shows as NAME.hcl."""
-    text = "".join((ROOT / f"docs/guides/{one}.md").read_text() for one in ("backups", "vault-secrets-recovery"))
+    text = "".join((ROOT / f"docs/{one}.md").read_text() for one in ("guides/backups", "reference/single-secrets"))
     return textwrap.dedent(re.findall(rf"(?s)# {name}\.hcl\n(.*?)```", text)[0])
 
 

@@ -16,22 +16,22 @@ from tools.runbooks.addresses import Addresses
 
 RUNBOOKS = ROOT / "docs" / "runbooks"
 APPENDIX = (
-    "install",
-    "drills",
-    "vault-recovery",
-    "recovery-locks",
-    "servers",
-    "backups",
-    "vault-lost-window",
-    "vault-secrets-recovery",
-    "kubernetes",
+    "guides/install",
+    "guides/drills",
+    "guides/recovery",
+    "reference/recovery-checks",
+    "guides/servers",
+    "guides/backups",
+    "reference/lost-window",
+    "reference/single-secrets",
+    "guides/kubernetes",
 )
-"""Guides that a runbook needs during an incident."""
+"""Pages that a runbook needs during an incident."""
 PAGES = [
     RUNBOOKS / "README.md",
     *sorted(RUNBOOKS.glob("disasters/*.md"), key=lambda page: (page.stem != "vault-lost", page.stem)),
     *sorted(RUNBOOKS.glob("alerts/*.md")),
-    *(ROOT / "docs" / "guides" / f"{name}.md" for name in APPENDIX),
+    *(ROOT / "docs" / f"{name}.md" for name in APPENDIX),
 ]
 _MARKDOWN = MarkdownIt("commonmark").enable("table")
 
