@@ -39,14 +39,6 @@
         msg: "Cannot create a login: set vault_login_url, and either vault_login_role or vault_login_policies. Nothing was changed."
       when: vault_login_url is undefined or (vault_login_role is defined) == (vault_login_policies is defined)
 
-    - name: Find the pods if Vault runs in Kubernetes
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_recovery
-        tasks_from: find_pods
-        rolespec_validate: false
-      vars:
-        __vault_recovery_changes_pods: false
-
     - name: Prompt for the key shares
       ansible.builtin.pause:
         prompt: Enter the key shares that were valid when the snapshot was taken, on one line, separated by spaces
@@ -58,12 +50,14 @@
     - name: Create the credential with a temporary root token
       custodes.security_dr.vault_recovery_login:
         url: "{{ vault_login_url }}"
-        ca_cert: "{{ vault_recovery_ca_cert | default('') | custodes.security_dr.controller_path | default(omit, true) }}"
-        tls_server_name: "{{ __vault_recovery_connection.tls_server_name }}"
-        resolve: "{{ __vault_recovery_connection.resolve }}"
+        ca_cert: >-
+          {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')))
+          | custodes.security_dr.controller_path | default(omit, true) }}
+        tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
+        resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
         cert_auth_public_key: "{{ vault_recovery_auth.cert_auth_public_key | default(omit, true) }}"
         cert_auth_private_key: "{{ vault_recovery_auth.cert_auth_private_key | default(omit, true) }}"
-        kubernetes: "{{ __vault_recovery_connection.kubernetes }}"
+        kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr.controller_kubeconfig | default(omit, true) }}"
         namespace: ""
         key_shares: "{{ vault_recovery_key_shares | default(__vault_login_prompt.user_input | default('') | split, true) }}"
         role: "{{ vault_login_role | default(omit) }}"

@@ -30,24 +30,26 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_snapshot_hosts: "{{ groups['vault'] | default([]) | map('extract', hostvars) }}"
-    __vault_snapshot_nodes: "{{ vault_snapshot_nodes | default(__vault_recovery_pod_urls or __vault_snapshot_hosts | map(attribute='vault_api_addr') | list) }}"
+    __vault_snapshot_pod_urls: "{{ __vault_snapshot_pods.pods | default([]) | map(attribute='url') | list }}"
+    __vault_snapshot_nodes: "{{ vault_snapshot_nodes | default(__vault_snapshot_pod_urls or __vault_snapshot_hosts | map(attribute='vault_api_addr') | list) }}"
     __vault_snapshot_connection:
       ca_cert: >-
         {{ vault_snapshot_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
-      tls_server_name: "{{ __vault_recovery_connection.tls_server_name }}"
-      resolve: "{{ __vault_recovery_connection.resolve }}"
-      kubernetes: "{{ __vault_recovery_connection.kubernetes }}"
+      tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
+      resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
+      kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr.controller_kubeconfig | default(omit, true) }}"
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({})) }}"
   tasks:
     - name: Find the pods if Vault runs in Kubernetes
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_recovery
-        tasks_from: find_pods
-        rolespec_validate: false
-      vars:
-        __vault_recovery_changes_pods: false
+      custodes.security_dr.vault_pods_info:
+        kubernetes: "{{ __vault_snapshot_connection.kubernetes }}"
+      # This task needs neither the other connection options nor the login.
+      module_defaults:
+        group/custodes.security_dr.vault: {}
+      register: __vault_snapshot_pods
+      when: vault_recovery_kubernetes | default({}) | length > 0
 
     - name: Read the state of every node
       custodes.security_dr.vault_cluster_info:

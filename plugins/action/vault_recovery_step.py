@@ -18,6 +18,7 @@ from ansible.module_utils.basic import missing_required_lib
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
@@ -112,10 +113,7 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
     try:
         for name in ("directory", "ca_cert", "metrics_file", *(["snapshot"] if is_path else [])):
             values[name] = controller_path(values.get(name, ""))
-        if pods := values.get("kubernetes"):
-            # KUBECONFIG may also be a list of files, which only kubectl can merge.
-            default = "" if ":" in os.environ.get("KUBECONFIG", "") else os.environ.get("KUBECONFIG", "")
-            pods["kubeconfig"] = controller_path(pods["kubeconfig"] or default) or None
+        values["kubernetes"] = controller_kubeconfig(values.get("kubernetes", {}))
     except ValueError as error:
         raise RecoveryError(f"{error} Nothing was changed.") from None
     hosts = [_read_host(name, variables) for name in variables["groups"].get("vault", ())]
