@@ -24,155 +24,63 @@
         __check_limit_any_host_in: [localhost]
         __check_limit_all_hosts_in: "{{ ['vault'] | select('in', groups) | list }}"
 
-- name: Step 1 - Read the Raft data of every node
-  hosts: "{{ groups['vault'] | default('!all', true) }}"
-  strategy: ansible.builtin.linear
-  gather_facts: false
-  ignore_unreachable: true
-  tasks:
-    - name: Read the Raft peers
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_quorum
-        tasks_from: read_raft_data
-      when: hostvars['localhost'].vault_recovery_kubernetes | default({}) | length == 0
-
-- name: Step 2 - Check that the quorum is lost and plan the recovery
+# plugins/module_utils/recovery/quorum/decide.py decides what each step does.
+- name: Recover the quorum
   hosts: localhost
   strategy: ansible.builtin.linear
-  connection: local
   gather_facts: false
-  vars: &controller
-    ansible_python_interpreter: "{{ ansible_playbook_python }}"
-  module_defaults: &connection
-    group/custodes.security_dr.vault:
-      ca_cert: >-
-        {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')), true)
-        | custodes.security_dr.controller_path | default(omit, true) }}
-      tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
-      resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
-      cert_auth_public_key: "{{ vault_recovery_auth.cert_auth_public_key | default(omit, true) }}"
-      cert_auth_private_key: "{{ vault_recovery_auth.cert_auth_private_key | default(omit, true) }}"
-      kubernetes: "{{ __vault_recovery_pods.kubernetes | default(omit) }}"
-      namespace: ""
   tasks:
-    - name: Find the pods if Vault runs in Kubernetes
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_recovery
-        tasks_from: find_pods
-        rolespec_validate: false
+    - name: Run the recovery
+      block:
+        - name: Step 1 - Read the Raft data of every node
+          ansible.builtin.include_role:
+            name: custodes.security_dr.vault_quorum
+            tasks_from: begin
 
-    - name: Run the preflight checks
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_quorum
-        tasks_from: preflight
+        - name: Step 2 - Check that the quorum is lost and plan the recovery
+          ansible.builtin.include_role:
+            name: custodes.security_dr.vault_quorum
+            tasks_from: step
+          vars:
+            vault_quorum_step: 2
 
-- name: Lock the nodes
-  # Ansible warns about a group that does not exist. In that case, the play uses the pattern '!all', which matches no host.
-  hosts: "{{ ['vault_quorum_survivors', 'vault_quorum_to_reset', 'vault_quorum_to_rejoin'] | select('in', groups | default([])) | default('!all', true) }}"
-  strategy: ansible.builtin.linear
-  gather_facts: false
-  ignore_unreachable: true
-  tasks:
-    - name: Lock the node so that no other controller can start a recovery
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_recovery
-        tasks_from: lock
-        rolespec_validate: false
-      vars: &lock
-        __vault_recovery_directory: "{{ __vault_recovery_holder.directory }}"
-        __vault_recovery_holder: "{{ hostvars['localhost'].__vault_quorum_run.holder }}"
-        __vault_recovery_lock_hosts: ["{{ inventory_hostname }}"]
+        - name: Step 3 - Move the data of the lost nodes aside
+          ansible.builtin.include_role:
+            name: custodes.security_dr.vault_quorum
+            tasks_from: step
+          vars:
+            vault_quorum_step: 3
 
-- name: Fail if another controller is recovering this cluster
-  hosts: localhost
-  strategy: ansible.builtin.linear
-  connection: local
-  gather_facts: false
-  vars: *controller
-  module_defaults: *connection
-  tasks:
-    - name: Check the node locks
-      ansible.builtin.include_role:
-        name: custodes.security_dr.vault_recovery
-        tasks_from: check_locks
-        rolespec_validate: false
-      vars: *lock
-      when: __vault_quorum_plan.action != 'nothing'
+        - name: Step 4 - Create a cluster of the survivors
+          ansible.builtin.include_role:
+            name: custodes.security_dr.vault_quorum
+            tasks_from: step
+          vars:
+            vault_quorum_step: 4
 
-    - name: Check the cluster again, now that it is locked
-      ansible.builtin.include_role:
-        name: custodes.security_dr.vault_quorum
-        tasks_from: recheck
-        rolespec_validate: false
-      vars: *lock
-      when: __vault_quorum_plan.action == 'recover'
+        - name: Step 5 - Wait for the survivors, and rejoin the lost nodes
+          ansible.builtin.include_role:
+            name: custodes.security_dr.vault_quorum
+            tasks_from: step
+          vars:
+            vault_quorum_step: 5
 
-- name: Step 3 - Move the data of the lost nodes aside
-  hosts: "{{ groups['vault_quorum_to_reset'] | default('!all', true) }}"
-  strategy: ansible.builtin.linear
-  gather_facts: false
-  any_errors_fatal: true
-  tasks:
-    - name: Stop Vault on the lost node and move its data aside
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_quorum
-        tasks_from: move_data
+        - name: Step 6 - Read the canaries and wait until the cluster is fault-tolerant
+          ansible.builtin.include_role:
+            name: custodes.security_dr.vault_quorum
+            tasks_from: step
+          vars:
+            vault_quorum_step: 6
 
-- name: Step 4 - Create a cluster of the survivors
-  hosts: "{{ groups['vault_quorum_survivors'] | default('!all', true) }}"
-  strategy: ansible.builtin.linear
-  gather_facts: false
-  any_errors_fatal: true
-  tasks:
-    - name: Stop Vault on the survivors, copy their data aside, write peers.json, and start Vault
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_quorum
-        tasks_from: write_peers
+        - name: Step 7 - Write the recovery record
+          ansible.builtin.include_role:
+            name: custodes.security_dr.vault_quorum
+            tasks_from: step
+          vars:
+            vault_quorum_step: 7
 
-- name: Step 5 - Wait until the survivors serve requests
-  hosts: localhost
-  strategy: ansible.builtin.linear
-  connection: local
-  gather_facts: false
-  vars: *controller
-  module_defaults: *connection
-  tasks:
-    - name: Create a cluster of the surviving pods if Vault runs in Kubernetes
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_quorum
-        tasks_from: write_pod_peers
-      when: __vault_quorum_in_pods and __vault_quorum_plan.action == 'recover'
-
-    - name: Unseal the survivors if the seal is Shamir, and wait for a leader
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_quorum
-        tasks_from: wait_for_leader
-      when: not ansible_check_mode and __vault_quorum_plan.action != 'nothing'
-
-- name: Step 6 - Rejoin the lost nodes with empty data directories
-  hosts: "{{ groups['vault_quorum_to_rejoin'] | default('!all', true) }}"
-  strategy: ansible.builtin.linear
-  gather_facts: false
-  any_errors_fatal: true
-  # Start one node at a time. If a node starts with its old data, the playbook stops that node before it starts the next one.
-  # Two nodes with old data could otherwise form a quorum.
-  serial: 1
-  tasks:
-    - name: Start Vault on the lost node, and check that it uses the empty directory
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_quorum
-        tasks_from: join
-
-- name: Step 7 - Read the canaries on every node, wait until the cluster is fault-tolerant, and write the record
-  hosts: localhost
-  strategy: ansible.builtin.linear
-  connection: local
-  gather_facts: false
-  vars: *controller
-  module_defaults: *connection
-  tasks:
-    - name: Verify the recovered cluster and write the record
-      ansible.builtin.include_role:
-        name: custodes.security_dr.vault_quorum
-        tasks_from: verify
-      when: not ansible_check_mode and __vault_quorum_plan.action != 'nothing'
+      always:
+        - name: Unlock the nodes
+          ansible.builtin.import_role:
+            name: custodes.security_dr.vault_quorum
+            tasks_from: unlock

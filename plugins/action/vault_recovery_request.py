@@ -8,21 +8,30 @@ from __future__ import annotations
 
 import re
 import shlex
+import time
 from typing import Any
 
-from ansible.errors import AnsibleError
+from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.action import hidden_command
 
-_MODULES = {
-    "inspect": ("vault_recovery_node_inspect", ("lock_path", "data_path", "service")),
-    "query": ("vault_origin_info", ()),
-    "read_log": ("vault_server_log_info", ()),
-    "set_aside": ("vault_raft_data_backup", ()),
+_DATA = {"path": "data_path"}
+_BACKUP = {**_DATA, "wait_timeout": "stop_timeout"}
+_MODULES: dict[str, tuple[str, dict[str, str]]] = {
+    "inspect": ("vault_recovery_node_inspect", {name: name for name in ("lock_path", "data_path", "service")}),
+    "lock": ("vault_recovery_lock", {"path": "lock_path", "data_path": "data_path"}),
+    "query": ("vault_origin_info", {}),
+    "read_log": ("vault_server_log_info", {}),
+    "read_data": ("vault_raft_peers_info", _DATA),
+    "set_aside": ("vault_raft_data_backup", _BACKUP),
+    "copy": ("vault_raft_data_backup", _BACKUP),
+    "write_peers": ("vault_raft_peers_json", _DATA),
 }
-"""The module of an operation, and the host's settings that the module needs."""
+"""The module of an operation, and the host's setting for each option that the operation does not set."""
+_OPEN_SECONDS = 30.0
+"""Seconds for Vault to open its database after its start command has returned."""
 SPEC: dict[str, dict[str, Any]] = {
-    "name": {"type": "str", "required": True, "choices": [*_MODULES, "stop", "start", "unlock"]},
+    "name": {"type": "str", "required": True, "choices": [*_MODULES, "await_data", "stop", "start", "unlock"]},
     "options": {"type": "dict", "default": {}},
     "host": {"type": "dict", "required": True},
 }
@@ -47,11 +56,13 @@ class ActionModule(hidden_command.ActionModule):
         except AnsibleError as error:
             # The host is unreachable, or the password for become is missing.
             result = {"failed": True, "msg": str(error), "stop_problem": str(error)}
+            result["unreachable"] = isinstance(error, AnsibleConnectionFailure)
         answer = {
             key: value for key, value in result.items() if key not in ("failed", "msg", "exception", "unreachable")
         }
         if result.get("failed") or result.get("unreachable"):
             answer["error"] = str(result.get("msg") or "no message")
+            answer["host_unreachable"] = bool(result.get("unreachable"))
         return {**answer, "failed": False, "changed": bool(result.get("changed")) and not self._task.check_mode}
 
     def _perform(
@@ -59,6 +70,13 @@ class ActionModule(hidden_command.ActionModule):
     ) -> dict[str, Any]:
         if name in ("stop", "start"):
             return self.run_hidden(str(host[f"{name}_command"]).strip() or "false")
+        if name == "await_data":
+            deadline = time.monotonic() + _OPEN_SECONDS
+            while not (data := self._perform("read_data", {}, host, task_vars)).get("in_use"):
+                if time.monotonic() > deadline:
+                    break
+                time.sleep(1)
+            return data
         if name == "unlock":
             # The file has the ID of this recovery as its name, so this cannot remove the lock of another recovery.
             lock, file = (shlex.quote(path) for path in (host["lock_path"], f"{host['lock_path']}/{options['id']}"))
@@ -72,7 +90,7 @@ class ActionModule(hidden_command.ActionModule):
         module, settings = _MODULES[name]
         options = {
             key: value
-            for key, value in {**options, **{key: host[key] for key in settings}}.items()
+            for key, value in {**{option: host.get(key) for option, key in settings.items()}, **options}.items()
             if value not in (None, "")
         }
         return {**self._execute_module(f"custodes.security_dr.{module}", options, task_vars=task_vars), **extra}

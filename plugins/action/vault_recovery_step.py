@@ -140,5 +140,6 @@ def _convert_login(name: str, value: object) -> object:
 def _read_host(name: str, variables: Mapping[str, Any]) -> Host:
     host = variables["hostvars"][name]
     seal = host.get("vault_server_seal_options") if host.get("vault_server_seal_type") == "transit" else None
-    url, product = (str(host.get(variable) or "") for variable in ("vault_api_addr", "vault_product"))
-    return Host(name, url.rstrip("/"), product, str((seal or {}).get("address") or ""))
+    names = ("vault_api_addr", "vault_product", "vault_quorum_node_id")
+    url, product, node_id = (str(host.get(variable) or "") for variable in names)
+    return Host(name, url.rstrip("/"), product, str((seal or {}).get("address") or ""), node_id)

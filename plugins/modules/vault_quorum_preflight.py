@@ -164,26 +164,11 @@ seal_type:
   sample: shamir
 """
 
-from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.nodes import Node
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.preflight import NOTHING, plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.check import check_quorum
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import refusal_reason
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeState
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import common_product, name_product
-
-
-def _node(spec: dict[str, Any], health: NodeState) -> Node:
-    data = spec["data"]
-    # A failed task also shows that Ansible can connect to the host.
-    connected = bool(data) and not data.get("unreachable")
-    found = {**data, "problem": data["msg"]} if data.get("msg") else data
-    return Node(spec["name"], spec["url"], connected, found, health, spec["node_id"])
 
 
 def main() -> None:
@@ -210,20 +195,8 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         clients = [VaultClient(module.connection(spec["url"])) for spec in options["nodes"]]
-        statuses = read_cluster(clients).check_config().nodes
-        if problem := next(filter(None, (health.replication_problem for health in statuses)), None):
-            raise QuorumError(f"Cannot recover the quorum: {problem}")
-        product = common_product(health.product for health in statuses)
-        nodes = [_node(spec, health.to_dict()) for spec, health in zip(options["nodes"], statuses)]
-        recovery = plan(nodes, options["lost"], options["earlier_plan"] or None, options["survivors_served"])
-        refused = refusal_reason([node.health for node in nodes], None, options["generate_root_enabled"])
-        if recovery.action not in (None, NOTHING) and options["verify_with_key_shares"] and refused:
-            recovery.problems.append(f"{refused} Nothing was changed.")
-        if recovery.problems:
-            raise QuorumError(name_product(" ".join(recovery.problems), product))
-        seals = [node.health["seal"] or {} for node in nodes if node.name in recovery.survivors]
-        threshold = max((seal.get("threshold") or 0 for seal in seals), default=0)
-        return {"changed": False, "product": product, "key_threshold": threshold, **recovery.to_dict()}
+        names = ("nodes", "lost", "earlier_plan", "survivors_served", "verify_with_key_shares", "generate_root_enabled")
+        return {"changed": False, **check_quorum(clients, *(options[name] for name in names))}
 
     module.run(action)
 

@@ -11,7 +11,8 @@ module: vault_recovery_request
 short_description: Perform an operation of a Vault recovery on a host
 version_added: 1.1.0
 description:
-  - Used by the role C(vault_recovery) for the requests of M(custodes.security_dr.vault_recovery_step).
+  - Used by the roles C(vault_recovery) and C(vault_quorum) for the requests of
+    M(custodes.security_dr.vault_recovery_step).
   - The task does not fail. It returns the problem, and the recovery decides whether it can continue.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -33,7 +34,7 @@ options:
       - Operation to perform.
     type: str
     required: true
-    choices: [inspect, query, read_log, set_aside, stop, start, unlock]
+    choices: [inspect, lock, query, read_log, read_data, set_aside, copy, write_peers, await_data, stop, start, unlock]
   options:
     description:
       - Options of the operation, as the request has them.
@@ -41,7 +42,8 @@ options:
     default: {}
   host:
     description:
-      - The host's C(stop_command), C(start_command), C(log_command), C(service), C(lock_path) and C(data_path).
+      - The host's C(stop_command), C(start_command), C(log_command), C(service), C(lock_path), C(data_path) and
+        C(stop_timeout).
     type: dict
     required: true
 """

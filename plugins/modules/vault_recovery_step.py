@@ -11,7 +11,8 @@ module: vault_recovery_step
 short_description: Run the next steps of a Vault recovery
 version_added: 1.1.0
 description:
-  - Used by the role C(vault_recovery). Observes the nodes, decides the next step, runs it, and writes the journal.
+  - Used by the roles C(vault_recovery) and C(vault_quorum).
+  - Observes the nodes, decides the next step, runs it, and writes the journal.
   - If a step needs a host or the operator, the task returns a request. The role performs it and calls again.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -31,6 +32,7 @@ options:
   options:
     description:
       - Variables of the role C(vault_recovery), without their prefix.
+      - For a quorum recovery, also C(quorum=true), C(quorum_lost), C(quorum_data_path) and C(quorum_wait_timeout).
     type: dict
     required: true
   through:

@@ -7,27 +7,31 @@ from __future__ import annotations
 
 import json
 import shutil
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Step
 from integration.run_ansible import Ansible, task
 from lab import Lab
-from lab.playbook import FORKED_MODULES, Origin, Playbook, accessors, make_origin
+from lab.playbook import Origin, Playbook, accessors, make_origin
 from lab.processes import wait_for
+from lab.quorum import QuorumRecovery
+from lab.recovery import Killed
 from lab.seed import seed
 from lab.vault import VaultNode
 
 STEPS = [
-    "Move the lost node's data aside",
-    "Wait until Vault has stopped, and copy its data aside",
-    "Write the new peers to peers.json",
-    "Start Vault",
-    "Wait until the survivors have elected a leader and serve requests",
-    "Read every canary on every node",
+    *(Step.LOCK_HOSTS, Step.STOP_LOST, Step.MOVE_LOST, Step.STOP_SURVIVORS, Step.COPY_SURVIVORS, Step.WRITE_PEERS),
+    *(Step.START_SURVIVORS, Step.WAIT_LEADER, Step.START_LOST, Step.JOIN, Step.READ_AGAIN, Step.FINISH),
 ]
+
+
+def kill():
+    raise Killed
 
 
 @dataclass(frozen=True)
@@ -54,7 +58,7 @@ class QuorumLoss:
             shutil.rmtree(node.data)
             node.data.mkdir(mode=0o700)
 
-    def playbook(self, directory: Path, *lost: VaultNode, env: Mapping[str, str] = FORKED_MODULES) -> Playbook:
+    def playbook(self, directory: Path, *lost: VaultNode) -> Playbook:
         """Return the recovery playbook. It reads the canaries with a root token from key shares (Vault) or a login."""
         origin, role = self.origin, self.origin.seed.recovery
         login = {"auth_method": "approle", "role_id": role.role_id, "secret_id": role.secret_id}
@@ -69,8 +73,20 @@ class QuorumLoss:
             directory / "quorum",
             origin.inventory,
             name="playbooks/recover_vault_quorum.yml",
-            env=env,
         )
+
+    def recovery(self, directory: Path, *lost: VaultNode) -> QuorumRecovery:
+        """Return the same recovery as `playbook`, for this process."""
+        variables = self.playbook(directory, *lost).variables
+        options = {name: variables[f"vault_recovery_{name}"] for name in ("key_shares", "auth", "canaries")}
+        cluster, inventory = self.origin.cluster, self.origin.inventory
+        return QuorumRecovery.of_cluster(
+            cluster, inventory, directory / "quorum", quorum_lost=self.names(*lost), **options
+        )
+
+    def locks(self) -> list[Path]:
+        """Return the locks on the hosts."""
+        return list(self.origin.cluster.directory.glob("*/recovery.lock"))
 
     def run_preflight(
         self, ansible: Ansible, *lost: VaultNode, data: str = "", unreachable: Sequence[VaultNode] = (), **options: Any
@@ -146,21 +162,17 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(kms_cluster: Quor
     pid = loss.survivor.pid
     for node in loss.lost:
         node.kill()
-    run = loss.playbook(tmp_path, *loss.lost).start()
-    run.wait_for_task("Show the planned steps")
-    run.pause()
-    cluster.start()
-    cluster.wait_active()
-    run.resume()
-    refused = run.finish()
+
+    def return_nodes():
+        assert len(loss.locks()) == 3
+        cluster.start()
+        cluster.wait_active()
+
+    refused = loss.recovery(tmp_path, *loss.lost).run(before={Step.CONFIRM_PLAN: return_nodes})
     assert refused.rc == 2, refused.output
     assert "the state of the cluster has changed since the preflight" in refused.flat_output
     loss.assert_untouched(pid)
-    assert (
-        list(cluster.directory.glob("*/data/custodes-backup-*"))
-        == list(cluster.directory.glob("*/recovery.lock"))
-        == []
-    )
+    assert list(cluster.directory.glob("*/data/custodes-backup-*")) == loss.locks() == []
 
 
 def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_nodes(
@@ -187,24 +199,39 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     assert "In vault_quorum_lost: " + loss.names(first_lost)[0] in loss.run_preflight(ansible, first_lost)["msg"]
     assert loss.run_preflight(ansible, first_lost, second_lost)["action"] == "recover"
 
-    refused = loss.playbook(tmp_path).run("-v")
+    refused = loss.recovery(tmp_path).run()
     assert refused.rc == 2, refused.output
     assert "In vault_quorum_lost: nothing" in refused.flat_output
     first, second = sorted(loss.names(first_lost, second_lost))
     assert f"Unresponsive or empty nodes: {first}, {second}." in refused.flat_output
     loss.assert_untouched(pid)
-    check_run = loss.playbook(tmp_path, first_lost, second_lost).run("--check")
+    recovery = loss.recovery(tmp_path, first_lost, second_lost)
+    check_run = recovery.run(check=True)
     assert check_run.rc == 0, check_run.output
+    for settings, cause in (
+        ({"auth": {"token": "hvs.token\n"}}, "vault_recovery_auth"),
+        ({"auth": {}, "key_shares": [], "generate_root_enabled": True}, "0 distinct key shares"),
+    ):
+        refused = recovery.run(**settings)
+        assert (refused.rc, cause in refused.output) == (2, True), refused.output
+    assert loss.locks() == []
+
+    # Another controller holds the lock of one host.
+    lock = Path(recovery.variables[first]["vault_recovery_lock_path"])
+    lock.mkdir()
+    (lock / "0").touch()
+    assert "another recovery of this cluster" in recovery.run().output
+    assert loss.locks() == [lock]
+    shutil.rmtree(lock)
     loss.assert_untouched(pid)
+    assert list(loss.origin.cluster.directory.glob("*/data/custodes-backup-*")) == []
 
 
 @pytest.mark.both_products
 def test_recover_after_the_loss_of_two_nodes_and_their_data(kms_cluster: QuorumLoss, tmp_path: Path) -> None:
     loss, origin = kms_cluster, kms_cluster.origin
     loss.destroy_nodes()
-    # One recovery uses an unmodified Ansible. That costs twice the CPU time, so the other product does not repeat it.
-    env = {} if origin.cluster.server.product == "OpenBao" else FORKED_MODULES
-    result = loss.playbook(tmp_path, *loss.lost, env=env).run()
+    result = loss.playbook(tmp_path, *loss.lost).run()
     assert result.rc == 0, result.output
     assert [key for key in (*origin.keys, origin.root_token) if key in result.output] == []
     loss.assert_recovered()
@@ -213,7 +240,8 @@ def test_recover_after_the_loss_of_two_nodes_and_their_data(kms_cluster: QuorumL
     [backup] = loss.survivor.data.glob("custodes-backup-*")
     assert (backup / "vault.db").is_file()
     assert not (loss.survivor.data / "raft" / "peers.json").exists()
-    rerun = loss.playbook(tmp_path, *loss.lost).run()
+    assert loss.locks() == []
+    rerun = loss.recovery(tmp_path, *loss.lost).run()
     assert rerun.rc == 0, rerun.output
     assert "Every node is serving requests. There is nothing to recover." in rerun.flat_output
 
@@ -243,11 +271,10 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible
     cluster.wait_ready_all()
     for node in shamir.lost:
         node.kill()
-    run = shamir.playbook(tmp_path, *shamir.lost)
+    run = shamir.recovery(tmp_path, *shamir.lost)
     for step in STEPS:
-        started = run.start()
-        started.wait_for_task(step)
-        started.kill_all()
+        killed = run.run(before={step: kill})
+        assert killed.rc == -9, (step, killed.output)
     journal = json.loads((run.directory / "journal.json").read_text())
     # Without this fact, a later run could write peers.json for a cluster that already works.
     assert journal["survivors_served"] is True
@@ -262,6 +289,35 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible
     for node in cluster.nodes:
         [backup] = node.data.glob("custodes-backup-*")
         assert (backup / "vault.db").is_file(), node.name
+
+
+def test_failures_on_hosts_stop_the_recovery_before_the_next_change(lab: Lab, tmp_path: Path) -> None:
+    loss = start(lab, "quorum-faults", awskms=False)
+    first, second = sorted(loss.lost, key=loss.origin.cluster.nodes.index)
+    for node in loss.lost:
+        node.kill()
+    wait_for("the survivor is not the leader", lambda: loss.survivor.health() != 200)
+    run, pid = loss.recovery(tmp_path, *loss.lost), loss.survivor.pid
+    survivor, stray = (run.variables[name] for name in loss.names(loss.survivor, first))
+
+    with mock.patch.dict(survivor, vault_recovery_stop_command="false"):
+        assert run.run().record["failed_task"].startswith("Step 4")
+    loss.assert_untouched(pid)
+    assert len(loss.locks()) == 3
+
+    # The node is configured with another directory than the inventory says.
+    (tmp_path / "other").mkdir()
+    with mock.patch.dict(stray, vault_quorum_data_path=str(tmp_path / "other")):
+        failed = replace(run, open_seconds=0).run()
+    assert failed.record["failed_task"].startswith("Step 5"), failed.output
+    assert (first.pid, second.pid, loss.survivor.health()) == (None, None, 200)
+    assert not (second.data / "vault.db").exists()
+
+    result = replace(run, unreachable=tuple(loss.names(second))).run(redundancy_timeout=0)
+    assert (result.rc, result.record["redundant"]) == (0, False), result.output
+    assert loss.names(second)[0] in result.record["steps"][-1]["detail"]["problem"]
+    assert {secret["node"] for secret in result.record["secrets"]} == {loss.survivor.address, first.address}
+    loss.origin.cluster.stop()
 
 
 @pytest.mark.openbao
@@ -284,21 +340,13 @@ def test_promoted_non_voters_stay_voters(lab: Lab, tmp_path: Path) -> None:
     )
     lost.kill()
 
-    def playbook(name, **login):
-        variables = {
-            "vault_quorum_lost": ["vault-1"],
-            "vault_quorum_directory": str(tmp_path / name),
-            "vault_recovery_key_shares": cluster.keys,
-            "vault_recovery_auth": login,
-            "vault_recovery_canaries": [seeded.canary],
-        }
-        return Playbook(variables, tmp_path / name, inventory, name="playbooks/recover_vault_quorum.yml")
+    def recovery(name, **login):
+        options = {"quorum_lost": ["vault-1"], "key_shares": cluster.keys, "auth": login, "canaries": [seeded.canary]}
+        return QuorumRecovery.of_cluster(cluster, inventory, tmp_path / name, **options)
 
     role = seeded.recovery
-    denied = playbook("denied", auth_method="approle", role_id=role.role_id, secret_id=role.secret_id)
-    interrupted = denied.start()
-    interrupted.wait_for_task("Wait until the survivors have elected a leader and serve requests")
-    interrupted.kill_all()
+    denied = recovery("denied", auth_method="approle", role_id=role.role_id, secret_id=role.secret_id)
+    assert denied.run(before={Step.START_LOST: kill}).rc == -9
     wait_for("autopilot has demoted the survivors", lambda: cluster.voters() == 1)
     # Both logins resume the same interrupted recovery.
     shutil.copytree(tmp_path / "denied", tmp_path / "allowed")
@@ -307,7 +355,7 @@ def test_promoted_non_voters_stay_voters(lab: Lab, tmp_path: Path) -> None:
     assert (result.rc, result.record["redundant"]) == (0, False), result.output
     assert all(f"bao operator raft promote {node.name}" in result.flat_output for node in survivors), result.output
 
-    result = playbook("allowed", token=cluster.root_token).run()
+    result = recovery("allowed", token=cluster.root_token).run()
     assert result.rc == 0, result.output
     state = cluster.client().read("sys/storage/raft/autopilot/state")["data"]
     # Autopilot demotes the nodes of any other type.

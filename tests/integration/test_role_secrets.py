@@ -73,10 +73,18 @@ def test_roles_refuse_inline_secrets_and_follow_no_redirect(tmp_path: Path) -> N
 
 def test_a_failed_start_command_shows_its_reason_but_not_the_command(tmp_path: Path) -> None:
     playbook = tmp_path / "play.yml"
-    play = {"hosts": "localhost", "gather_facts": False, "tasks": [include("vault_quorum", "start")]}
+    start = {"host": "localhost", "name": "start", "options": {}}
+    request = {"vault_quorum_result": {"request": {"title": "Start", "operations": [start]}}}
+    play = {
+        "hosts": "localhost",
+        "gather_facts": False,
+        "vars": request,
+        "tasks": [include("vault_quorum", "on_hosts")],
+    }
     playbook.write_text(yaml.safe_dump([play]))
     variables = {
         "ansible_become": False,
+        "ansible_connection": "local",
         "vault_recovery_start_command": f": unrecognized; printf 'unit is masked \\033[2J %s' {SECRET} >&2; exit 5",
     }
     finished = Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run("-vvvv")

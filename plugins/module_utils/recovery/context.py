@@ -79,8 +79,8 @@ class Context:
 
     @property
     def nodes(self) -> list[str]:
-        """The addresses of all nodes. The first node is restored."""
-        return self.state["nodes"]
+        """The addresses of the nodes. The first node is restored, or is a survivor."""
+        return self.run.get("nodes") or self.state["nodes"]
 
     @property
     def running(self) -> list[str]:

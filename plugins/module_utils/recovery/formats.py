@@ -34,7 +34,7 @@ def read_journal(path: Path) -> dict[str, Any]:
     actions = {step["detail"].get("action") for step in journal["steps"] if step["run"] in earlier_runs}
     if actions & {"initialize", "continue"}:
         journal.setdefault("initializing", True)
-    if earlier_runs:
+    if earlier_runs or journal.get("quorum"):
         journal["nodes"] = [url.rstrip("/") for url in journal["nodes"]]
     if "serves" in journal:
         journal.setdefault("survivors_served", journal["serves"])

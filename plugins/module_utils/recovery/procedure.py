@@ -25,9 +25,10 @@ from .context import Context, Terminal
 from .decide import decide
 from .journal import Journal
 from .process import Recovery
+from .quorum.decide import decide as decide_quorum
 from .settings import Settings, needs_age_key
 from .state import Operation, Request, Run, Step
-from .steps import end, hosts, prepare, restore, verify
+from .steps import end, hosts, prepare, quorum, restore, verify
 
 _STEPS: dict[Step, Callable[[Context], None]] = {
     Step.CHOOSE: prepare.choose,
@@ -54,6 +55,23 @@ _STEPS: dict[Step, Callable[[Context], None]] = {
     Step.POSTCHECK: verify.postcheck,
     Step.WAIT_REDUNDANT: verify.wait_redundant,
     Step.FINISH: end.finish,
+    Step.READ_DATA: quorum.note_data,
+    Step.PLAN_QUORUM: quorum.plan,
+    Step.COUNT_KEY_SHARES: quorum.count_key_shares,
+    Step.LOCK_HOSTS: quorum.note_locks,
+    Step.CONFIRM_PLAN: quorum.confirm_plan,
+    Step.STOP_LOST: quorum.require("stop the lost nodes"),
+    Step.MOVE_LOST: quorum.require("move the data of the lost nodes aside"),
+    Step.STOP_SURVIVORS: quorum.require("stop the survivors"),
+    Step.COPY_SURVIVORS: quorum.note_copy,
+    Step.WRITE_PEERS: quorum.require("write peers.json on every survivor, so they stay stopped"),
+    Step.START_SURVIVORS: quorum.note_survivors,
+    Step.RECOVER_PODS: quorum.recover_pods,
+    Step.WAIT_LEADER: quorum.wait_leader,
+    Step.START_LOST: quorum.note_lost,
+    Step.STOP_STRAY: quorum.refuse_stray,
+    Step.PROMOTE: quorum.promote,
+    Step.NOTE_ABSENT: quorum.note_absent,
     Step.READ_LOGS: end.note_logs,
     Step.FAIL: end.fail,
 }
@@ -66,6 +84,16 @@ _ON_HOSTS: dict[Step, tuple[str, Callable[[Context], list[Operation]]]] = {
     Step.STOP_OTHERS: ("Stop the other nodes, which are empty", hosts.request_stop),
     Step.RESTART: ("Restart the nodes", hosts.request_restart),
     Step.REPAIR: ("Restart the nodes to repair one of them", hosts.request_restart),
+    Step.READ_DATA: ("Read the Raft data", quorum.request_data),
+    Step.LOCK_HOSTS: ("Lock the nodes", quorum.request_locks),
+    Step.STOP_LOST: ("Stop the lost nodes", quorum.request("stop", "to_reset")),
+    Step.MOVE_LOST: ("Move the data of the lost nodes aside", quorum.request("set_aside", "to_reset")),
+    Step.STOP_SURVIVORS: ("Stop the survivors", quorum.request("stop", "survivors")),
+    Step.COPY_SURVIVORS: ("Copy the data of the survivors aside", quorum.request("copy", "survivors")),
+    Step.WRITE_PEERS: ("Write peers.json", quorum.request("write_peers", "survivors")),
+    Step.START_SURVIVORS: ("Start the survivors", quorum.request("start", "survivors")),
+    Step.START_LOST: ("Start a lost node, and check that it uses the empty directory", quorum.request_lost),
+    Step.STOP_STRAY: ("Stop the node that does not use the empty directory", quorum.request_stray),
     Step.READ_LOGS: ("Search the logs for the cause of the failure", end.request_logs),
 }
 """Title and operations of each step that can need hosts. Its function in _STEPS then gets the answers."""
@@ -140,7 +168,7 @@ def advance(context: Context, through: int, answers: Sequence[Mapping[str, Any]]
     with context.cleanup:
         while not context.outcome.get("ended"):
             request = run.get("request")
-            step = Step.of(request["step"]) if request else decide(context.state, context.observe())
+            step = Step.of(request["step"]) if request else _decide(context)
             if step is None:
                 break
             try:
@@ -155,6 +183,12 @@ def advance(context: Context, through: int, answers: Sequence[Mapping[str, Any]]
             if not context.outcome.get("ended"):
                 context.save()
     return {**_describe(context, through), "changed": changed}
+
+
+def _decide(context: Context) -> Step | None:
+    if "failure" in context.run:
+        return decide(context.state, {})
+    return decide_quorum(context.state) if context.settings.quorum else decide(context.state, context.observe())
 
 
 def _is_ready(context: Context, step: Step, answers: Sequence[Mapping[str, Any]], through: int) -> bool:

@@ -25,12 +25,16 @@ _LISTS = ("nodes", "key_shares", "target_key_shares", "canaries", "dynamic_canar
 
 
 class Host(NamedTuple):
-    """An inventory host, with its variables vault_api_addr and vault_product, and the address of its transit seal."""
+    """An inventory host, with its variables vault_api_addr, vault_product and vault_quorum_node_id.
+
+    `transit_url` is the address of its transit seal.
+    """
 
     name: str
     url: str
     product: str = ""
     transit_url: str = ""
+    node_id: str = ""
 
 
 @dataclass(frozen=True, repr=False)
@@ -41,6 +45,7 @@ class Settings:
         hosts: the hosts that may run the nodes.
         production: the hosts of the group ``vault``, on which the source cluster may still run.
         drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
+        quorum: whether to recover the quorum. The other ``quorum_`` options are variables of the role vault_quorum.
         lock_id: ID of the locks on the nodes. By default, the journal has it.
         typed_key_shares, typed_age_identity: the operator's answers to the prompts. None until the prompt.
     """
@@ -83,6 +88,10 @@ class Settings:
     directory_prefixes: list[str] = field(default_factory=lambda: ["/var/log"])
     log_command: str = ""
     drill: bool = False
+    quorum: bool = False
+    quorum_lost: list[str] = field(default_factory=list)
+    quorum_data_path: str = ""
+    quorum_wait_timeout: float = 120.0
     lock_id: str = ""
     typed_key_shares: str | None = None
     typed_age_identity: str | None = None
@@ -144,16 +153,16 @@ class Settings:
 
     def _find_mistakes(self) -> Iterator[str]:
         if not self.nodes and not self.kubernetes:
+            other = "set vault_recovery_kubernetes" if self.quorum else "list the nodes in vault_recovery_nodes"
             if not self.hosts:
-                yield (
-                    "There are no nodes. Use an inventory (-i) with the group 'vault', or list their addresses in "
-                    "vault_recovery_nodes."
-                )
+                yield f"There are no nodes. Use an inventory (-i) with the group 'vault', or {other}."
             if names := ", ".join(host.name for host in self.hosts if not host.url):
                 yield (
                     f"These hosts of the inventory group 'vault' have no vault_api_addr: {names}. Set vault_api_addr "
-                    "(https://HOST:PORT) for each of them, or list the nodes in vault_recovery_nodes."
+                    f"(https://HOST:PORT) for each of them, or {other}."
                 )
+            elif self.quorum and len({host.url for host in self.hosts}) < len(self.hosts):
+                yield "Several hosts of the inventory group 'vault' have the same vault_api_addr. Give each its own."
         # The clients also refuse these addresses, but only after the journal and the locks have stored them.
         urls = self.nodes or [host.url for host in self.hosts if not self.kubernetes]
         if invalid := ", ".join(hide_url(url) for url in urls if re.search(r"@|[?#].", url)):
@@ -161,7 +170,7 @@ class Settings:
                 f"These addresses have a user name, a password or a query string: {invalid}. Set the address of each "
                 "node to https://HOST:PORT."
             )
-        if not self.snapshot:
+        if not self.snapshot and not self.quorum:
             yield (
                 "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or set it to "
                 "'latest' and set vault_recovery_store."
@@ -172,7 +181,8 @@ class Settings:
                 "vault_recovery_snapshot to the path of a snapshot or a directory."
             )
         if not self.directory:
-            yield "vault_recovery_directory is empty. Set it to a directory on the controller."
+            name = "vault_quorum_directory" if self.quorum else "vault_recovery_directory"
+            yield f"{name} is empty. Set it to a directory on the controller."
         if unknown := [name for name in self.auth if name not in AUTH_OPTIONS]:
             # A name without a value, or the text after a colon, may be part of a secret.
             names = ", ".join(re.split("[:=]", name)[0] for name in unknown if self.auth[name] is not None)

@@ -54,6 +54,25 @@ class Step(Enum):
     POSTCHECK = 6, "postcheck"
     WAIT_REDUNDANT = 6, "wait_redundant"
     FINISH = 7, "finish"
+    # Only a quorum recovery has these steps. quorum/decide.py puts them in order with the others.
+    READ_DATA = 1, "read_data"
+    PLAN_QUORUM = 2, "plan_quorum"
+    COUNT_KEY_SHARES = 2, "count_key_shares"
+    LOCK_HOSTS = 2, "lock_hosts"
+    CONFIRM_PLAN = 2, "confirm_plan"
+    STOP_LOST = 3, "stop_lost"
+    MOVE_LOST = 3, "move_lost"
+    STOP_SURVIVORS = 4, "stop_survivors"
+    COPY_SURVIVORS = 4, "copy_survivors"
+    WRITE_PEERS = 4, "write_peers"
+    START_SURVIVORS = 4, "start_survivors"
+    RECOVER_PODS = 4, "recover_pods"
+    WAIT_LEADER = 5, "wait_leader"
+    START_LOST = 5, "start_lost"
+    STOP_STRAY = 5, "stop_stray"
+    PROMOTE = 6, "promote"
+    NOTE_ABSENT = 6, "note_absent"
+    # After a failure.
     READ_LOGS = 0, "read_logs"
     FAIL = 0, "fail"
 
@@ -144,6 +163,11 @@ class Run(TypedDict, total=False):
         locks: results of `node_lock.lock_node` or `pods.lock_pods`, each with its host or pod in ``item``.
         controls: whether the playbook can stop and start every node on its own.
         repair: name of the `Restart` that a node needs, as found after the restore.
+        nodes: the nodes that the next steps use, if not all.
+        raft_data, quorum: input and result of `quorum.check.check_quorum`.
+        started: hosts of the lost nodes that this run has started.
+        stray: ``host`` and ``problems`` of a lost node that has not opened its empty directory.
+        voter_problem: why a planned voter was not promoted.
     """
 
     step: str
@@ -170,6 +194,13 @@ class Run(TypedDict, total=False):
     repair: str | None
     marker_problem: str
     canary_code: str | None
+    nodes: list[str]
+    raft_data: list[dict[str, Any]]
+    quorum: dict[str, Any]
+    backup: str
+    started: list[str]
+    stray: dict[str, str]
+    voter_problem: str
 
 
 class State(TypedDict, total=False):
@@ -182,6 +213,8 @@ class State(TypedDict, total=False):
         restore: ``begun``, ``done`` or None.
         one_node: the restore ran while the other nodes were stopped.
         restarted: every node has restarted since the restore.
+        quorum: ``survivors``, ``lost``, ``peers``, ``seal_type`` and ``timestamp`` of a quorum recovery.
+        survivors_served: the survivors have served requests, so other nodes may have joined them.
     """
 
     nodes: list[str]
@@ -212,6 +245,8 @@ class State(TypedDict, total=False):
     generate_root_enabled: bool
     postcheck: PostcheckResult | None
     redundant: bool | None
+    quorum: dict[str, Any] | None
+    survivors_served: bool
 
 
 NEW_NODES: State = {

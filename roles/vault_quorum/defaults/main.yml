@@ -5,10 +5,10 @@ vault_quorum_lost: []
 # Vault's node_id on this host. Set it only if the node_id differs from the inventory hostname and the node cannot be
 # identified by its address.
 vault_quorum_node_id: ""
-# These options default to the corresponding options of recover-vault.yml.
-vault_quorum_data_path: "{{ '' if __vault_quorum_in_pods else vault_recovery_data_path | default('/opt/' ~ vault_product | default('vault') ~ '/data') }}"
-vault_quorum_stop_command: "{{ vault_recovery_stop_command | default('systemctl stop ' ~ vault_product | default('vault')) }}"
-vault_quorum_start_command: "{{ vault_recovery_start_command | default('systemctl start ' ~ vault_product | default('vault')) }}"
+# If these options are empty, the corresponding options of recover-vault.yml apply.
+vault_quorum_data_path: ""
+vault_quorum_stop_command: ""
+vault_quorum_start_command: ""
 
 # Timeouts in seconds.
 vault_quorum_stop_timeout: 60

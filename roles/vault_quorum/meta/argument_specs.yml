@@ -4,15 +4,16 @@ argument_specs:
     short_description: Recover a Vault cluster that has lost its quorum
     description:
       - This entry point always fails. Use the playbook, which runs the role's steps in order. The options are
-        documented under the other entry points.
+        documented under the entry point C(begin).
     options: {}
-  read_raft_data:
-    short_description: Read the data directory of a node
+  begin:
+    short_description: Start a quorum recovery and read the Raft data of every node
     description:
-      - The first step. C(playbooks/recover_vault_quorum.yml) runs the entry points of this role in the right order.
+      - The first step. C(playbooks/recover_vault_quorum.yml)
+        then runs C(step) for each C(vault_quorum_step) from 2 to 7, and C(unlock).
       - C(vault_recovery_ca_cert), C(vault_recovery_key_shares), C(vault_recovery_auth), C(vault_recovery_canaries) and
         the other verification options belong to the C(vault_recovery) role.
-    options: &options
+    options:
       vault_quorum_lost:
         description:
           - Names of the permanently lost hosts. The list must exactly match the hosts that do not respond.
@@ -52,39 +53,3 @@ argument_specs:
       vault_quorum_directory:
         description: Directory on the controller for the journal, the lock and the records.
         type: path
-  preflight:
-    short_description: Check that the quorum is lost
-    description: A step of C(playbooks/recover_vault_quorum.yml).
-    options: *options
-  move_data:
-    short_description: Move the data of a lost node aside
-    description: A step of C(playbooks/recover_vault_quorum.yml).
-    options: *options
-  write_peers:
-    short_description: Write peers.json on a survivor
-    description: A step of C(playbooks/recover_vault_quorum.yml).
-    options: *options
-  write_pod_peers:
-    short_description: Create a cluster of the surviving pods
-    description: A step of C(playbooks/recover_vault_quorum.yml).
-    options: *options
-  wait_for_leader:
-    short_description: Wait until the surviving nodes serve requests
-    description: A step of C(playbooks/recover_vault_quorum.yml).
-    options: *options
-  start:
-    short_description: Start Vault on a node
-    description: A step of C(playbooks/recover_vault_quorum.yml).
-    options: *options
-  join:
-    short_description: Start Vault on a joining node
-    description: A step of C(playbooks/recover_vault_quorum.yml).
-    options: *options
-  verify:
-    short_description: Read the canaries and write the record
-    description: A step of C(playbooks/recover_vault_quorum.yml).
-    options: *options
-  recheck:
-    short_description: Check that the quorum is still lost
-    description: A step of C(playbooks/recover_vault_quorum.yml).
-    options: *options

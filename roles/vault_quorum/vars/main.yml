@@ -1,14 +1,48 @@
 ---
-__vault_quorum_directory: "{{ vault_quorum_directory | custodes.security_dr.controller_path }}"
-__vault_quorum_in_pods: "{{ hostvars['localhost'].__vault_recovery_pods.pods is defined }}"
-__vault_quorum_nodes: >-
-  {{ __vault_quorum_pods.pods if __vault_quorum_in_pods else groups['vault'] | map('extract', hostvars) | map(attribute='__vault_quorum_node') | list }}
-__vault_quorum_urls: "{{ __vault_quorum_nodes | items2dict(key_name='name', value_name='url') }}"
-__vault_quorum_controller_plan: "{{ hostvars['localhost'].__vault_quorum_plan }}"
-# Every run of the same recovery has the same timestamp, so that the data is copied only once.
-__vault_quorum_timestamp: "{{ hostvars['localhost'].__vault_quorum_run.journal.started_at | regex_replace('[-:]|[.].*$', '') }}Z"
-__vault_quorum_survivor_urls: "{{ __vault_quorum_plan.survivors | map('extract', __vault_quorum_urls) | list }}"
-__vault_quorum_rejoin_urls: "{{ __vault_quorum_plan.to_rejoin | map('extract', __vault_quorum_urls) | list }}"
-# Use the key shares from the prompt if the variable is not set.
-__vault_quorum_key_shares: >-
-  {{ vault_recovery_key_shares | default(__vault_recovery_prompt.user_input | default('') | split, true) }}
+# The options of the procedure. plugins/module_utils/recovery/settings.py has their types, and the default for `none`.
+__vault_quorum_options:
+  quorum: true
+  quorum_lost: "{{ vault_quorum_lost }}"
+  quorum_data_path: "{{ vault_quorum_data_path }}"
+  quorum_wait_timeout: "{{ vault_quorum_wait_timeout }}"
+  directory: "{{ vault_quorum_directory }}"
+  ca_cert: >-
+    {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')), true) }}
+  kubernetes: "{{ vault_recovery_kubernetes | default(none) }}"
+  tls_server_name: "{{ vault_recovery_tls_server_name | default(none) }}"
+  resolve: "{{ vault_recovery_resolve | default(none) }}"
+  namespace: "{{ vault_recovery_namespace | default(none) }}"
+  store: "{{ vault_recovery_store | default(none) }}"
+  key_shares: "{{ vault_recovery_key_shares | default(none) }}"
+  auth: "{{ vault_recovery_auth | default(none) }}"
+  generate_root_enabled: "{{ vault_recovery_generate_root_enabled | default(none) }}"
+  canaries: "{{ vault_recovery_canaries | default(none) }}"
+  dynamic_canaries: "{{ vault_recovery_dynamic_canaries | default(none) }}"
+  rpo: "{{ vault_recovery_rpo | default(none) }}"
+  wait_timeout: "{{ vault_recovery_wait_timeout | default(none) }}"
+  metrics_file: "{{ vault_recovery_metrics_file | default(none) }}"
+  force_unlock: "{{ vault_recovery_force_unlock | default(none) }}"
+  log_command: "{{ vault_recovery_log_command | default(none) }}"
+  rto: "{{ vault_recovery_rto | default(lookup('custodes.security_dr.renamed', 'vault_recovery_rto', default=900)) }}"
+  redundancy_timeout: "{{ vault_recovery_redundancy_timeout | default(lookup('custodes.security_dr.renamed', 'vault_recovery_redundancy_timeout', default=120)) }}"
+  typed_key_shares: "{{ __vault_quorum_prompt.user_input | default(none) }}"
+  versions:
+    ansible: "{{ ansible_version.full }}"
+
+# The settings that a host can override, for the host of an operation.
+__vault_quorum_host:
+  stop_command: >-
+    {{ hostvars[item.host].vault_quorum_stop_command | default(vault_quorum_stop_command)
+    or hostvars[item.host].vault_recovery_stop_command | default(vault_recovery_stop_command) | default('systemctl stop ' ~ __vault_quorum_product) }}
+  start_command: >-
+    {{ hostvars[item.host].vault_quorum_start_command | default(vault_quorum_start_command)
+    or hostvars[item.host].vault_recovery_start_command | default(vault_recovery_start_command) | default('systemctl start ' ~ __vault_quorum_product) }}
+  data_path: >-
+    {{ hostvars[item.host].vault_quorum_data_path | default(vault_quorum_data_path)
+    or hostvars[item.host].vault_recovery_data_path | default(vault_recovery_data_path) | default('/opt/' ~ __vault_quorum_product ~ '/data') }}
+  stop_timeout: "{{ hostvars[item.host].vault_quorum_stop_timeout | default(vault_quorum_stop_timeout) }}"
+  log_command: "{{ hostvars[item.host].vault_recovery_log_command | default(vault_recovery_log_command) | default('') }}"
+  service: "{{ hostvars[item.host].vault_recovery_service | default(vault_recovery_service) | default(__vault_quorum_product) }}"
+  lock_path: "{{ hostvars[item.host].vault_recovery_lock_path | default(__vault_quorum_lock_path) }}"
+__vault_quorum_product: "{{ hostvars[item.host].vault_product | default(vault_product) | default('vault') }}"
+__vault_quorum_lock_path: "{{ vault_recovery_lock_path | default('/run/vault-recovery.lock') }}"

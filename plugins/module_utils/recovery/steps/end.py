@@ -17,6 +17,7 @@ from .. import cluster_lock, pods
 from ..context import Context
 from ..diagnosis import explain_failure
 from ..process import Recovery, write_metrics
+from ..quorum.decide import TITLES as QUORUM_TITLES
 from ..report import FAILED, RECOVERED, RunResult
 from ..state import TITLES, Failure, Operation, Step
 from .hosts import on_hosts
@@ -95,8 +96,9 @@ def fail(context: Context) -> None:
     problem = context.hide(
         explain_failure(failure["message"], context.state.get("snapshot"), run.get("logs", ()), code)
     )
+    title = (QUORUM_TITLES if context.settings.quorum else TITLES)[number]
     try:
-        result = _end(context, FAILED, problem, f"Step {number} - {TITLES[number]}")
+        result = _end(context, FAILED, problem, f"Step {number} - {title}")
         problem = result["record"]["problem"]
         record = f"The record is {', '.join(result.get('record_files', ['not written in check mode']))}."
     except CustodesError as error:

@@ -42,9 +42,9 @@ def join_again(context: Context) -> None:
     wait_for(nodes, "reachable", timeout, 0.1)
     if shamir:
         # The first node tests the key shares, because a wrong one makes a standby hang until it is restarted.
-        _unseal(context, context.nodes[0])
+        unseal_node(context, context.nodes[0], None)
         with ThreadPoolExecutor(16) as pool:
-            list(pool.map(lambda url: _unseal(context, url), context.nodes[1:]))
+            list(pool.map(lambda url: unseal_node(context, url, context.nodes[0]), context.nodes[1:]))
     else:
         for problem in join_empty_nodes(first, others, timeout):
             context.warn(problem)
@@ -54,8 +54,9 @@ def join_again(context: Context) -> None:
     context.record("Unseal every node" if shamir else "Wait for every node", {"restored_cluster_id": cluster_id})
 
 
-def _unseal(context: Context, url: str) -> None:
-    settings, leader = context.settings, context.nodes[0] if url != context.nodes[0] else None
+def unseal_node(context: Context, url: str, leader: str | None) -> None:
+    """Unseal a node. If it is empty, it first joins `leader`."""
+    settings = context.settings
     status = join_and_unseal(
         context.client(url), leader, settings.shares, settings.wait_timeout, context.warn, reset=True
     )
@@ -85,7 +86,7 @@ def read_canaries(context: Context) -> None:
 
 
 def read_again(context: Context) -> None:
-    """Read the canaries after a repair."""
+    """Read the canaries when no repair can follow."""
     _record(context, _read(context))
 
 
@@ -187,8 +188,9 @@ def postcheck(context: Context) -> None:
 
 def wait_redundant(context: Context) -> None:
     """Wait until the cluster tolerates the loss of a node. The secrets are readable, so a timeout is only noted."""
-    # A token from a child namespace can never read the autopilot state.
-    timeout = 0 if context.login_namespace else context.settings.redundancy_timeout
+    # A token from a child namespace can never read the autopilot state, and waiting promotes no node.
+    voter_problem = context.run.get("voter_problem")
+    timeout = 0 if context.login_namespace or voter_problem else context.settings.redundancy_timeout
     try:
         with context.session() as client:
             nodes = [client.for_node(url) for url in context.nodes]
@@ -200,4 +202,6 @@ def wait_redundant(context: Context) -> None:
         if error.fields.get("missed_keys"):
             raise
         redundant, problem = False, context.hide(error)
+    if voter_problem:
+        redundant, problem = False, voter_problem
     context.record("Tolerates the loss of a node", {"redundant": redundant}, problem=problem)

@@ -1,0 +1,14 @@
+---
+- name: Perform the request of the step
+  ansible.builtin.include_tasks: "{{ vault_quorum_result.request.task }}.yml"
+
+- name: Continue the step
+  custodes.security_dr.vault_recovery_step:
+    options: "{{ __vault_quorum_options }}"
+    previous: "{{ vault_quorum_result }}"
+    answers: "{{ __vault_quorum_answers.results | default([]) }}"
+  register: vault_quorum_result
+
+- name: Repeat until the step is finished
+  ansible.builtin.include_tasks: again.yml
+  when: vault_quorum_result.again
