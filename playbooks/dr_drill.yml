@@ -33,12 +33,6 @@
   tags: always
   # If a host is unreachable, only the current drill part fails. The playbook must still roll back the fault and write the record.
   ignore_unreachable: true
-  module_defaults:
-    group/custodes.security_dr.vault:
-      ca_cert: >-
-        {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')), true)
-        | custodes.security_dr.controller_path | default(omit, true) }}
-      namespace: ""
   tasks:
     - name: Preflight - check that the drill may start
       ansible.builtin.import_role:

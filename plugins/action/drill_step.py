@@ -81,10 +81,10 @@ def _advance(drill: Drill, settings: Settings, options: Json, run_module: RunMod
     try:
         if phase == "step":
             step = options["step"]
-            fields = {key: step[key] for key in Step._fields}
+            fields = {key: step[key] for key in Step._fields if key in step}
             return steps.run(part, Step(**{**fields, "code": Code[step["code"]]}), options["outcome"])
         if phase == "start":
-            steps.check_conditions(part)
+            steps.observe(part)
             title, description = DESCRIPTIONS[name]
             maximum = float(settings.objective(name))
             now = datetime.now(timezone.utc)

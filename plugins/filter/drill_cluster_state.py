@@ -9,20 +9,14 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import (
-    damaged_file_error,
-    parse_json,
-    read_regular,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.versions import check_version
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.dr_cluster import read_state
 
 DOCUMENTATION = r"""
 name: drill_cluster_state
 short_description: Read the state of the DR cluster that a drill has saved
 version_added: 1.1.0
 description:
-  - The P(custodes.security_dr.dr_drill#role) role uses this filter.
+  - The P(custodes.security_dr.dr_drill#role) role keeps this file while the DR cluster may hold restored data.
 author: the custodes.security_dr authors (@custodes)
 positional: initial
 options:
@@ -51,20 +45,7 @@ _value:
 
 def drill_cluster_state(path: str, initial: Mapping[str, Any]) -> dict[str, Any]:
     """Return the saved state. Raises FileError if the file is damaged or has an unknown version."""
-    file = Path(path)
-    try:
-        content = read_regular(file, MAX_BYTES).strip()
-    except FileNotFoundError:
-        return dict(initial)
-    if content and not content.startswith(b"{"):
-        # The earlier layout is one line of host names. The newest keys are those of that drill's temporary cluster.
-        recovery = max((keys.parent.name for keys in file.parent.glob("recovery-*/init.json")), default="")
-        return {"hosts": content.decode(), "cluster_id": "", "recovery": recovery}
-    state = parse_json(content, file)
-    check_version(state, file)
-    if not {"hosts", "cluster_id", "recovery"} <= state.keys():
-        raise damaged_file_error(file, "it is not the state of a DR cluster")
-    return state
+    return dict(read_state(Path(path)) or initial)
 
 
 class FilterModule:

@@ -344,7 +344,7 @@ def full_drill(site: DrillLab, tmp_path_factory: pytest.TempPathFactory) -> Full
     site.prepare("vault")
     drill = site.drill_playbook(dr_drill_records=str(directory))
     killed = drill.start("--tags", "vault")
-    killed.wait_for_task("Wait for the Raft peers and restore the snapshot on the leader")
+    killed.wait_for_task("Step 4 - Restore the snapshot")
     killed.kill_all()
     assert list(directory.glob("recovery-*/**/*.snap"))
 

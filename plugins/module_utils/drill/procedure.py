@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any, NamedTuple
@@ -65,8 +65,19 @@ class Code(Enum):
     SCAN_AGAIN = "Scan the host again to resolve its alert"
     CHECK_NO_EARLIER_ALERT = "Check that there is no earlier alert from the secondary Prometheus server"
     AWAIT_PROMETHEUS_ALERT = "Wait for the alert from the secondary Prometheus server"
-    RESTORE = "Restore"
-    WIPE = "Wipe"
+    CHECK_ISOLATION = "Check that the DR cluster cannot reach production"
+    LOCK = "Lock the DR cluster"
+    WIPE_EARLIER = "Delete the data left by a killed drill"
+    PLAN = "Choose the snapshot and plan the restore"
+    INITIALIZE = "Initialize a temporary cluster"
+    RESTORE = "Restore the snapshot and unseal the DR cluster"
+    VERIFY = "Read the canaries and write the recovery record"
+    DELETE_SNAPSHOTS = "Delete the snapshots on the controller"
+    WIPE = "Delete the restored data"
+    UNLOCK = "Unlock the DR cluster"
+    # wipe.yml runs these between its tasks on the hosts.
+    IDENTIFY_DATA = "Check that the data on the DR cluster belongs to a drill"
+    FIND_DATABASES = "Select the hosts with an open database"
 
 
 class Step(NamedTuple):
@@ -75,6 +86,7 @@ class Step(NamedTuple):
     Attributes:
         tasks: the role's task file. ``step`` runs on the controller, and the other files touch `host`.
         state: the state for the drill_fault module.
+        entry_points: the steps of the role vault_recovery.
     """
 
     code: Code
@@ -82,6 +94,7 @@ class Step(NamedTuple):
     host: str = ""
     become: Any = True
     state: str = ""
+    entry_points: Sequence[str] = ()
 
 
 @dataclass
@@ -97,6 +110,9 @@ class Progress:
         certificates: the certificates of the endpoints while the CA is down.
         failed_renewal: the ``rc`` or the ``problem`` of the renewal while the CA is down.
         scan: what the host scan printed about the miner and its delivery.
+        has_leftovers: whether a killed drill may have left data on the DR cluster.
+        drill_clusters: the IDs of the clusters that a drill has created on the DR hosts.
+        wipes: whether all data on the DR hosts belongs to those clusters.
     """
 
     drill_id: str
@@ -109,6 +125,11 @@ class Progress:
     failed_renewal: Json = field(default_factory=dict)
     alert_sent_at: float = 0.0
     scan: str = ""
+    has_leftovers: bool = False
+    connection_attempts: int = 0
+    drill_clusters: list[str] = field(default_factory=list)
+    wipes: bool = False
+    wipe_problems: list[str] = field(default_factory=list)
 
 
 def decide(part: str, settings: Settings, progress: Progress) -> list[Step]:
@@ -117,6 +138,8 @@ def decide(part: str, settings: Settings, progress: Progress) -> list[Step]:
         return []
     if progress.ended:
         return list(_cleanup(part, settings, progress))
+    if part == "vault":
+        return list(_vault(progress))
     checks, exercise = _steps(part, settings, progress.dry_run)
     return checks if progress.dry_run else checks + exercise
 
@@ -148,10 +171,22 @@ def _steps(part: str, settings: Settings, dry_run: bool) -> tuple[list[Step], li
     if part == "host_detection":
         intrude = [_on_target(Code.START_MINER, "miner", settings), _on_target(Code.SCAN, "command", settings)]
         return [Step(Code.CHECK_RECEIVER), *inject], [*intrude, Step(Code.AWAIT_MINER_ALERT)]
-    if part == "monitoring":
-        checks = [Step(Code.CHECK_RECEIVER), Step(Code.CHECK_NO_EARLIER_ALERT)]
-        return checks + inject, [Step(Code.AWAIT_PROMETHEUS_ALERT)]
-    return [Step(Code.RESTORE, "vault")], []
+    checks = [Step(Code.CHECK_RECEIVER), Step(Code.CHECK_NO_EARLIER_ALERT)]
+    return checks + inject, [Step(Code.AWAIT_PROMETHEUS_ALERT)]
+
+
+def _vault(progress: Progress) -> Iterator[Step]:
+    yield Step(Code.CHECK_ISOLATION, "isolation")
+    if not progress.dry_run:
+        yield Step(Code.LOCK, "lock")
+        if progress.has_leftovers:
+            yield Step(Code.WIPE_EARLIER, "wipe")
+    yield Step(Code.PLAN, "recovery", entry_points=["begin", "plan"])
+    if not progress.dry_run:
+        # After each of these steps, the drill saves what the next drill needs to delete the data.
+        yield Step(Code.INITIALIZE, "recovery", entry_points=["initialize"])
+        yield Step(Code.RESTORE, "recovery", entry_points=["restore", "unseal"])
+        yield Step(Code.VERIFY, "recovery", entry_points=["verify", "finish"])
 
 
 def _cleanup(part: str, settings: Settings, progress: Progress) -> Iterator[Step]:
@@ -165,8 +200,13 @@ def _cleanup(part: str, settings: Settings, progress: Progress) -> Iterator[Step
         yield _on_target(Code.REMOVE_MINER, "remove_miner", settings)
         # Otherwise, the alert would fire until the next scheduled scan, and the next part would take it for real.
         yield _on_target(Code.SCAN_AGAIN, "command", settings)
-    if part == "vault":
-        yield Step(Code.WIPE, "end_vault")
+    if part == "vault" and Code.CHECK_ISOLATION.name in progress.done:
+        yield Step(Code.DELETE_SNAPSHOTS)
+        # If the plan did not find the nodes empty, their data does not belong to this drill.
+        if Code.PLAN.name in progress.done:
+            yield Step(Code.WIPE, "wipe")
+        # With an earlier unlock, another controller's drill could find the copy, or lose its data to this cleanup.
+        yield Step(Code.UNLOCK, "unlock")
 
 
 def _fault(code: Code, part: str, settings: Settings) -> Step:

@@ -34,6 +34,7 @@ class Settings:
     """The variables of the role dr_drill without their prefix, and the inventory.
 
     Attributes:
+        vault_connection: the TLS options of the modules that query the DR nodes.
         production_hosts: the inventory group ``vault``.
         hostvars: the variables of each host.
     """
@@ -61,6 +62,7 @@ class Settings:
     vault_hosts: Sequence[str]
     vault_unreachable: Sequence[Json]
     vault_objective: int
+    vault_connection: Json
     vault_recovery_canaries: Sequence[Any]
     vault_recovery_snapshot: str
     logs_fault: Json

@@ -12,7 +12,7 @@ from typing import Optional
 
 from ..base.command_output import hide_in_output
 from ..base.errors import DrillError
-from . import results
+from . import results, vault_steps
 from .fault_options import read_ca
 from .part import merge_fault, skip_reason
 from .procedure import Code, Step
@@ -25,9 +25,10 @@ _CHECK_ROUTES = "Check Alertmanager's log and routes (docs/guides/monitoring.md)
 _SCAN_SUMMARY = re.compile("^(?:Log store|Webhooks|NOT SCANNED|.*Next attempt in).*", re.MULTILINE)
 
 
-def check_conditions(part: RunningPart) -> None:
-    """Skip the part if the maintenance window has ended or a real alert is firing."""
+def observe(part: RunningPart) -> None:
+    """Note what a killed drill has left. Skip the part if the window has ended or a real alert is firing."""
     settings = part.settings
+    part.progress.has_leftovers = vault_steps.state_file(part).exists()
     if not settings.affects_production:
         return
     earlier = PARTS[: PARTS.index(part.name)]
@@ -310,6 +311,7 @@ def _await_prometheus_alert(part: RunningPart, _step: Step, _outcome: Json) -> N
 
 # The other steps have no result to check.
 _STEPS: dict[Code, Callable[[RunningPart, Step, Json], Optional[Json]]] = {
+    **vault_steps.STEPS,
     Code.CHECK_RECEIVER: _check_receiver,
     Code.CHECK_FAULT: _record_fault,
     Code.INJECT: _record_fault,

@@ -12,6 +12,7 @@
 - name: Sign this drill's record and any record written for a killed drill
   custodes.security_dr.drill_signature:
   module_defaults:
+    group/custodes.security_dr.vault: {namespace: "", ca_cert: "{{ __dr_drill_vault_ca_cert | default(omit, true) }}"}
     custodes.security_dr.drill_signature: "{{ dr_drill_signature | combine(item) }}"
   loop:
     - path: "{{ __dr_drill_record.record_file }}"

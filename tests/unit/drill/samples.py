@@ -31,6 +31,7 @@ _VALID = {
     "alertmanagers": ["https://am"],
     "vault_hosts": ["dr-1", "dr-2"],
     "vault_unreachable": [{"host": "127.0.0.1", "port": 1}],
+    "vault_connection": {},
     "vault_recovery_canaries": ["secret/canary"],
     "vault_recovery_snapshot": "latest",
     "logs_hosts": ["app-1", "app-2"],

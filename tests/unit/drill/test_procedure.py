@@ -58,7 +58,7 @@ def test_order_of_the_steps(part, progress, changes, codes):
 @pytest.mark.parametrize(("name", "wait"), [("logs", 0), ("alerting", 180)])
 def test_only_a_part_after_a_fault_waits_for_alerts_to_resolve(name, wait):
     part = running(name, lambda *_call: {"alerts": [{"labels": {"alertname": "Down"}}]})
-    steps.check_conditions(part)
+    steps.observe(part)
     assert (part.calls[0][1]["wait"], part.progress.skipped) == (wait, True)
 
 

@@ -1,0 +1,23 @@
+---
+- name: Try to connect from the DR cluster to production
+  ansible.builtin.wait_for:
+    host: "{{ item.1.address }}"
+    port: "{{ item.1.port }}"
+    timeout: 2
+    connect_timeout: 2
+  delegate_to: "{{ item.0 }}"
+  loop: "{{ dr_drill_vault_hosts | product((dr_drill_vault_unreachable + __dr_drill_production) | custodes.security_dr.resolved) | list }}"
+  loop_control:
+    label: "{{ item.0 }} to {{ item.1.address }}:{{ item.1.port }}"
+  vars:
+    __dr_drill_production: "{{ groups['vault'] | default([]) | map('extract', hostvars, 'vault_api_addr') | custodes.security_dr.vault_ports }}"
+  register: __dr_drill_outcome
+  check_mode: false
+  ignore_unreachable: true
+  # A failed connection is the desired result.
+  failed_when: false
+
+- name: Check that the drill may use the DR cluster
+  custodes.security_dr.drill_step:
+    outcome: "{{ __dr_drill_outcome }}"
+  register: __dr_drill_target
