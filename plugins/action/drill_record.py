@@ -58,7 +58,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     """See the module of the same name for documentation."""
 
     TRANSFERS_FILES = False
-    _requires_connection = False
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""

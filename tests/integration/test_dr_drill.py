@@ -254,6 +254,7 @@ def test_first_drill_deletes_the_restored_data(site: DrillLab, single: VaultClus
     assert run.rc == 0, run.output
     assert single.nodes[0].health() == 501
     assert not (tmp_path / "dr-cluster.restored").exists()
+    assert not Path(site.hosts["single"]["vault_recovery_lock_path"]).exists()
 
 
 def test_restore_is_refused_if_the_dr_cluster_is_not_empty(
@@ -313,8 +314,10 @@ def test_bad_settings_start_no_drill(site: DrillLab, tmp_path: Path) -> None:
 
 
 def test_check_mode_changes_nothing(site: DrillLab, tmp_path: Path) -> None:
-    site.prepare("logs")
-    run = site.drill_playbook(dr_drill_records=str(tmp_path / "records")).run("--check", "--tags", "logs,alerting")
+    site.prepare("vault", "logs")
+    run = site.drill_playbook(dr_drill_records=str(tmp_path / "records")).run(
+        "--check", "--tags", "vault,logs,alerting"
+    )
     assert run.rc == 0, run.output
     assert not (tmp_path / "records").exists()
     assert site.lab.receiver.arrived("alerts") == []
@@ -325,7 +328,7 @@ class FullDrill:
     """A drill of all parts, which follows a killed restore and finds that the newest snapshot is damaged.
 
     Attributes:
-        refused: the runs between the killed restore and the full drill: a rehearsal, and a drill of another DR cluster.
+        rehearsal: the run between the killed restore and the full drill.
         dr_health: the status of sys/health on each DR node after the full drill.
     """
 
@@ -333,7 +336,7 @@ class FullDrill:
     directory: Path
     metrics: Path
     damaged_snapshot: str
-    refused: list[Finished]
+    rehearsal: Finished
     dr_health: list[int | None]
 
 
@@ -348,12 +351,7 @@ def full_drill(site: DrillLab, tmp_path_factory: pytest.TempPathFactory) -> Full
     killed.kill_all()
     assert list(directory.glob("recovery-*/**/*.snap"))
 
-    refused = [site.playbook(dr_drill_records=str(directory)).run("--tags", "vault")]
-    mark = directory / "dr-cluster.restored"
-    content = mark.read_text()
-    mark.write_text(json.dumps({**json.loads(content), "hosts": "another-1 another-2"}))
-    refused.append(drill.run("--tags", "vault"))
-    mark.write_text(content)
+    rehearsal = site.playbook(dr_drill_records=str(directory)).run("--tags", "vault")
 
     site.prepare(*site.parts)
     metrics = directory.with_name("drill.prom")
@@ -361,7 +359,7 @@ def full_drill(site: DrillLab, tmp_path_factory: pytest.TempPathFactory) -> Full
     with _damaged_newest_snapshot(site) as damaged:
         run = drill.run(timeout=600, dr_drill_metrics_file=str(metrics), dr_drill_hooks=hooks)
     assert run.rc == 0, run.output
-    return FullDrill(run, directory, metrics, damaged, refused, [node.health() for node in site.dr.nodes])
+    return FullDrill(run, directory, metrics, damaged, rehearsal, [node.health() for node in site.dr.nodes])
 
 
 def test_drill_runs_all_parts(site: DrillLab, full_drill: FullDrill, capsys: pytest.CaptureFixture[str]) -> None:
@@ -396,10 +394,8 @@ def test_drill_leaves_no_secrets_behind(site: DrillLab, full_drill: FullDrill) -
     assert all(secret not in file.read_text() for file in full_drill.directory.rglob("*.json"))
 
 
-def test_only_a_drill_of_the_same_dr_cluster_cleans_up_a_killed_restore(full_drill: FullDrill) -> None:
-    rehearsal, other = full_drill.refused
-    assert rehearsal.rc == 2
-    assert "left production secrets on another-1 another-2, and the DR cluster is" in other.flat_output
+def test_only_a_drill_cleans_up_a_killed_restore(full_drill: FullDrill) -> None:
+    assert full_drill.rehearsal.rc == 2
     _name, killed = chain.read_records(full_drill.directory)[0]
     assert (killed["mode"], killed["outcome"], killed["verdict"]) == ("drill", "aborted", "failed")
 

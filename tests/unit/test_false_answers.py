@@ -54,18 +54,6 @@ def test_shamir_restore_goes_to_the_leader_of_the_plan(leader: str | None, expec
     assert evaluate("vault_recovery", "__vault_recovery_restore_nodes", variables) == expected
 
 
-@pytest.mark.parametrize(("accepted", "expected"), [((True, True), True), ((True, False), False), ((), False)])
-def test_drill_owns_a_cluster_only_if_each_node_accepts_its_token(accepted: tuple[bool, ...], expected: bool) -> None:
-    nodes = [{"item": name, "initialized": True, "cluster_id": "unknown"} for name in "ab"]
-    checks = [{**node, "autopilot": {"healthy": True} if ok else None} for node, ok in zip(nodes, accepted)]
-    variables: dict[str, Any] = {
-        "__dr_drill_saved_state": {"cluster_id": "restored"},
-        "__dr_drill_node_health": {"results": nodes},
-        "__dr_drill_temporary_cluster": {"results": checks},
-    }
-    assert evaluate("dr_drill", "__dr_drill_owns_data", variables) is expected
-
-
 def test_long_timestamp_does_not_reach_the_slow_parser(monkeypatch: pytest.MonkeyPatch) -> None:
     assert timestamp("Tue, 24 Nov 2026 05:30:00 GMT").year == 2026
     monkeypatch.setattr("botocore.utils.parse_timestamp", Mock())

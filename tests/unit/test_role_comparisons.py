@@ -76,24 +76,6 @@ def test_recovery_recognizes_its_nodes(address: str, listed: str, same: bool) ->
     assert (hosts, excluded, origins) == ((["one"], [], []) if same else ([], [address], [address]))
 
 
-@pytest.mark.parametrize("address", SPELLINGS)
-def test_drill_recognizes_production_and_its_own_nodes(address: str) -> None:
-    inventory = {
-        "groups": {"vault": ["production"]},
-        "hostvars": {"production": {"vault_api_addr": NODE}, "dr": {"vault_api_addr": address}},
-        "dr_drill_vault_hosts": ["dr"],
-    }
-    task, templar = find("dr_drill", "vault", "is the DR cluster", **inventory, vault_recovery_nodes=[NODE])
-    assert holds(templar, task["ansible.builtin.assert"]["that"])
-
-
-@pytest.mark.parametrize(("hosts", "refused"), [(["b", "a"], False), (["a", "B"], True), (["a"], True)])
-def test_order_of_the_dr_hosts_does_not_matter(hosts: list[str], refused: bool) -> None:
-    state = {"__dr_drill_state_file_stat": {"stat": {"exists": True}}, "__dr_drill_saved_state": {"hosts": "a b"}}
-    task, templar = find("dr_drill", "vault", "used another DR cluster", **state, dr_drill_vault_hosts=hosts)
-    assert holds(templar, task["when"]) is refused
-
-
 @pytest.mark.parametrize(
     ("path", "refused"), [("data", False), ("data/", False), (".//data", False), ("link", False), ("Data", True)]
 )

@@ -55,7 +55,6 @@ REVIEWED_PATHS = {
     "tempfile creates an unpredictable name exclusively.": ("dr_drill_host_detection_directory",),
     "make_work_directory refuses a directory that another user controls.": ("__vault_recovery_directory",),
     "The operator chose the path on the controller.": (
-        "__dr_drill_state_file",
         "monitoring_rules_kubernetes_manifest",
         "vault_snapshot_kubernetes_manifest",
     ),
@@ -63,7 +62,6 @@ REVIEWED_PATHS = {
 """Beginnings of paths, by the reason why Ansible's modules may use them."""
 
 REVIEWED_LOOPS = {
-    "roles/dr_drill/tasks/vault.yml": "Deletes the drill's own snapshots on the controller.",
     "roles/vault_snapshot/tasks/install.yml": "Only root can write to /opt and /etc.",
 }
 """Files with a task that takes its path from a loop."""
