@@ -10,6 +10,7 @@ import threading
 from collections import deque
 from http.client import HTTPConnection
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock, create_autospec
 
@@ -30,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pr
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import PortForward
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
@@ -50,8 +52,7 @@ def evaluate(role: str, name: str, variables: dict[str, Any]) -> Any:
 
 @pytest.mark.parametrize(("leader", "expected"), [("b", ["b"]), (None, ["a"])])
 def test_shamir_restore_goes_to_the_leader_of_the_plan(leader: str | None, expected: list[str]) -> None:
-    variables = {"vault_recovery_nodes": ["a", "b"], "__vault_recovery_plan": {"seal_type": "shamir", "leader": leader}}
-    assert evaluate("vault_recovery", "__vault_recovery_restore_nodes", variables) == expected
+    assert [restore._get_leader(SimpleNamespace(plan={"leader": leader}, nodes=["a", "b"]))] == expected
 
 
 def test_long_timestamp_does_not_reach_the_slow_parser(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -53,7 +53,6 @@ REVIEWED_PATHS = {
     ),
     "The host is new, and safe_directory has given the directory to root.": ("__rebuild_plugin.dest",),
     "tempfile creates an unpredictable name exclusively.": ("dr_drill_host_detection_directory",),
-    "make_work_directory refuses a directory that another user controls.": ("__vault_recovery_directory",),
     "The operator chose the path on the controller.": (
         "monitoring_rules_kubernetes_manifest",
         "vault_snapshot_kubernetes_manifest",

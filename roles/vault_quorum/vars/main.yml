@@ -24,7 +24,8 @@ __vault_quorum_options:
   force_unlock: "{{ vault_recovery_force_unlock | default(none) }}"
   log_command: "{{ vault_recovery_log_command | default(none) }}"
   rto: "{{ vault_recovery_rto | default(lookup('custodes.security_dr.renamed', 'vault_recovery_rto', default=900)) }}"
-  redundancy_timeout: "{{ vault_recovery_redundancy_timeout | default(lookup('custodes.security_dr.renamed', 'vault_recovery_redundancy_timeout', default=120)) }}"
+  redundancy_timeout: >-
+    {{ vault_recovery_redundancy_timeout | default(lookup('custodes.security_dr.renamed', 'vault_recovery_redundancy_timeout', default=120)) }}
   typed_key_shares: "{{ __vault_quorum_prompt.user_input | default(none) }}"
   versions:
     ansible: "{{ ansible_version.full }}"
