@@ -41,9 +41,12 @@ def read_journal(path: Path) -> dict[str, Any]:
     if journal.get("quorum") and "timestamp" not in journal["quorum"]:
         journal["quorum"]["timestamp"] = f"{datetime.fromisoformat(journal['started_at']):%Y%m%dT%H%M%SZ}"
     if journal["format"] != JOURNAL_FORMAT:
-        names = [step["name"] for step in journal["steps"]]
-        restarts = [name for name in names if name.startswith("Restart every node")]
-        journal.update(format=JOURNAL_FORMAT, restarted=bool(restarts) and journal.get("restore") == "done")
+        # Only a restart after the last restore counts. The first layout has another name for that step.
+        prefixes = ("Begin the restore", "Restart ")
+        last = next((step["name"] for step in reversed(journal["steps"]) if step["name"].startswith(prefixes)), "")
+        journal.update(
+            format=JOURNAL_FORMAT, restarted=last.startswith("Restart ") and journal.get("restore") == "done"
+        )
     return journal
 
 
