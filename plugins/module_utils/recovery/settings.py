@@ -163,6 +163,8 @@ class Settings:
                 )
             elif self.quorum and len({host.url for host in self.hosts}) < len(self.hosts):
                 yield "Several hosts of the inventory group 'vault' have the same vault_api_addr. Give each its own."
+        if "" in self.nodes:
+            yield "vault_recovery_nodes has an empty item. Set the address of each node to https://HOST:PORT."
         # The clients also refuse these addresses, but only after the journal and the locks have stored them.
         urls = self.nodes or [host.url for host in self.hosts if not self.kubernetes]
         if invalid := ", ".join(hide_url(url) for url in urls if re.search(r"@|[?#].", url)):
