@@ -162,6 +162,7 @@ class Run(TypedDict, total=False):
         reports: answers to the operation ``inspect``, by host.
         locks: results of `node_lock.lock_node` or `pods.lock_pods`, each with its host or pod in ``item``.
         controls: whether the playbook can stop and start every node on its own.
+        root_accessor: accessor of the generated root token that has sent the snapshot to a live cluster.
         repair: name of the `Restart` that a node needs, as found after the restore.
         nodes: the nodes that the next steps use, if not all.
         raft_data, quorum: input and result of `quorum.check.check_quorum`.
@@ -191,6 +192,7 @@ class Run(TypedDict, total=False):
     asks_key_shares: bool
     plan: RunPlan
     safety_key_generation: str | None
+    root_accessor: str
     repair: str | None
     marker_problem: str
     canary_code: str | None

@@ -117,6 +117,9 @@ def restore(context: Context) -> None:
             with before_upload():
                 upload.check_audit_stanzas([leader, *map(leader.for_node, urls)], Path(chosen["path"]))
         create_marker([leader.for_node(url) for url in urls], context.directory, time.time())
+        if plan["action"] == REPLACE and not context.settings.target_token:
+            lookup = leader.request("GET", "auth/token/lookup-self").get("data") or {}
+            run["root_accessor"] = context.clean(str(lookup.get("accessor") or ""))
         generation = run.get("safety_key_generation")
         context.record(
             "Begin the restore",
@@ -130,6 +133,7 @@ def restore(context: Context) -> None:
                 "restarted": False,
             },
         )
+        context.say(["Restoring the snapshot. The leader may need minutes to load it. Do not interrupt the playbook."])
         try:
             result, forced = _upload(context, leader, nodes, cluster_id)
         except CustodesError as error:
@@ -173,6 +177,8 @@ def _upload(
             context.warn(
                 f"The server cannot check the snapshot with its seal, so the restore is forced: {error.errors[0]}"
             )
+            # The forced restore can fail, too. The record must show it then.
+            context.record("Force the restore", forced=True)
     return send(force=True), True
 
 

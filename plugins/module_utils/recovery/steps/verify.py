@@ -130,7 +130,22 @@ def _check_marker(context: Context) -> None:
             context.run["marker_problem"] = check_marker(context.pollers(context.nodes), context.directory, time.time())
     except RecoveryError:
         context.record("The restore did not replace the data", {"restore": None, "snapshot": None})
+        _revoke_restore_token(context)
         raise
+
+
+def _revoke_restore_token(context: Context) -> None:
+    """Revoke the root token that sent the snapshot. A failed restore keeps it, but seals the node at first."""
+    if accessor := context.run.get("root_accessor"):
+        try:
+            with context.root_token(context.settings.target_key_shares or context.settings.shares) as token:
+                client = context.client(context.nodes[0], token)
+                client.request("POST", "auth/token/revoke-accessor", json={"accessor": accessor})
+        except VaultError as error:
+            context.warn(
+                f"Cannot revoke a root token that this recovery generated ({error}). Run 'vault token revoke "
+                f"-accessor {accessor}'."
+            )
 
 
 def _record(context: Context, reads: Reads) -> None:
