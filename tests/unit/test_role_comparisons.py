@@ -51,32 +51,6 @@ def holds(templar: Templar, conditions: Any) -> bool:
 
 
 @pytest.mark.parametrize(
-    ("address", "listed", "same"),
-    [
-        *((spelling, NODE, True) for spelling in SPELLINGS),
-        ("https://[2001:DB8:0::1]:8200", "https://[2001:db8::1]:8200", True),
-        ("https://vault-1.example.com:8200", NODE, False),
-        ("https://proxy/a", "https://proxy/A", False),
-        ("https://[broken", NODE, False),
-    ],
-)
-def test_recovery_recognizes_its_nodes(address: str, listed: str, same: bool) -> None:
-    variables = {
-        "groups": {"vault": ["one"]},
-        "hostvars": {"one": {"vault_api_addr": address}},
-        "vault_recovery_nodes": [listed],
-        "__vault_recovery_chosen_snapshot": {"manifest": {"node": address if same else ""}},
-    }
-    all_variables = {**load("vault_recovery/vars/main.yml"), **variables}
-    templar = make_templar(all_variables)
-    hosts, excluded, origins = (
-        templar.template(all_variables[f"__vault_recovery_{name}"])
-        for name in ("node_hosts", "excluded_nodes", "origin_urls")
-    )
-    assert (hosts, excluded, origins) == ((["one"], [], []) if same else ([], [address], [address]))
-
-
-@pytest.mark.parametrize(
     ("path", "refused"), [("data", False), ("data/", False), (".//data", False), ("link", False), ("Data", True)]
 )
 def test_data_directory_is_compared_by_identity(tmp_path: Path, path: str, refused: bool) -> None:

@@ -24,13 +24,6 @@ NEEDS_LOGIN = {
     "roles/ca_rotation/tasks/recover.yml": {"ca_issuer_info"},
     "roles/ca_rotation/tasks/retire.yml": {"ca_issuer"},
     "roles/dr_drill/tasks/finish.yml": {"drill_signature"},
-    "roles/vault_recovery/tasks/identify.yml": {"vault_recovery_identity_info"},
-    "roles/vault_recovery/tasks/verify.yml": {
-        "vault_secret_info",
-        "vault_recovery_postcheck",
-        "vault_raft_promote",
-        "vault_cluster_info",
-    },
     "roles/vault_server/tasks/restart.yml": {"vault_step_down"},
     "roles/vault_server/tasks/verify.yml": {"vault_audit_file"},
     "roles/vault_server/tasks/wait.yml": {"vault_cluster_info"},

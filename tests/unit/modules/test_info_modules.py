@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import canaries, client
 from unit.modules.runner import Runner, for_vault
 from unit.vault.fake import OTHER, URL, Clock, FakeVault, down, errors, node, refused
 
@@ -127,7 +127,7 @@ class TestSecret:
             vault.on("GET", f"sys/internal/ui/mounts/{path}", {"data": {"path": "kv/", "options": {"version": "1"}}})
         vault.on("GET", "kv/a", {"data": {"password": VALUE}})
         run = for_vault(capsys, "vault_secret_info", path=["kv/a"], token="hvs.t")
-        monkeypatch.setattr(run.module, "time", clock)
+        monkeypatch.setattr(canaries, "time", clock)
         return run
 
     def test_reads_a_secret_without_showing_its_value(self, run: Runner, clock: Clock) -> None:
@@ -182,7 +182,7 @@ class TestSecret:
         assert run(path=["kv/b"], wait_timeout=60)["readable"] is False
         vault.clear("GET", "kv/a").on("GET", "kv/a", errors("invalid token"), 403)
         assert run.fails(wait_timeout=60)["error_type"] == "VaultAuthError"
-        assert sum(clock.slept) == run.module.UNREADABLE_RETRY_SECONDS + 3
+        assert sum(clock.slept) == canaries.UNREADABLE_RETRY_SECONDS + 3
 
     @pytest.mark.slow
     def test_does_not_wait_long_for_a_node_that_cannot_decrypt(
@@ -192,7 +192,7 @@ class TestSecret:
             "GET", "sys/internal/ui/mounts", errors("decryption failed: cipher: message authentication failed"), 500
         )
         assert "decryption failed" in run.fails(nodes=[URL, OTHER], compare_nodes=True, wait_timeout=120)["msg"]
-        assert sum(clock.slept) == pytest.approx(run.module.UNREADABLE_RETRY_SECONDS, abs=1)
+        assert sum(clock.slept) == pytest.approx(canaries.UNREADABLE_RETRY_SECONDS, abs=1)
 
     def test_retries_a_refused_login_only_once_to_avoid_a_user_lockout(
         self, run: Runner, vault: FakeVault, clock: Clock

@@ -23,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.doc_fragments import (
     store,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils import module as glue
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import AUTH_OPTIONS
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 from tools.checkout import role_defaults
 from unit.modules.runner import PACKAGE, Spec, accepted_options, documented_options
@@ -126,5 +127,6 @@ def test_trust_store_does_not_import_the_vault_client() -> None:
 
 
 def test_recovery_accepts_all_login_options() -> None:
-    names = load(ROOT / "roles" / "vault_recovery" / "vars" / "main.yml")["__vault_recovery_auth_options"]
-    assert sorted(names) == sorted([*glue.AUTH_SPEC, "namespace", "cert_auth_public_key", "cert_auth_private_key"])
+    assert sorted(AUTH_OPTIONS) == sorted(
+        [*glue.AUTH_SPEC, "namespace", "cert_auth_public_key", "cert_auth_private_key"]
+    )

@@ -9,11 +9,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible.parsing.dataloader import DataLoader
-from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.marker import TTL, check_marker
 from unit.modules.runner import Runner, for_vault
-from unit.recovery.test_replaced_files import load
 from unit.vault.fake import OTHER, URL, Answer, FakeVault, errors, node
 
 LOOKUP, WRAP, PEERS = "sys/wrapping/lookup", "sys/wrapping/wrap", "sys/storage/raft/configuration"
@@ -37,12 +34,10 @@ def create(vault: FakeVault, run: Runner, afterwards: Answer) -> None:
     assert "hvs.marker" not in run.output
 
 
-def test_remaining_marker_fails_the_recovery_and_the_next_run_restores_again(vault: FakeVault, run: Runner) -> None:
+def test_remaining_marker_fails_the_recovery(vault: FakeVault, run: Runner) -> None:
     create(vault, run, Answer(200, {}))
     result = run.fails(state="checked")
     assert f"The snapshot was not restored: {URL}" in result["msg"]
-    templar = Templar(DataLoader(), {"__vault_recovery_marker": result})
-    assert templar.evaluate_conditional(load("tasks/fail.yml")[0]["when"])
 
 
 def test_marker_that_only_a_false_leader_knows_is_not_a_proof(vault: FakeVault, run: Runner) -> None:
@@ -69,12 +64,3 @@ def test_missing_marker_is_reported_and_does_not_fail(vault: FakeVault, run: Run
     assert "does not exist" in run(state="checked")["problem"]
     vault.on("POST", WRAP, body, status).on("GET", PEERS, body, status).on("POST", LOOKUP, REMOVED.body, 400)
     assert run(state="created")["problem"] == run(state="checked")["problem"] != ""
-
-
-@pytest.mark.parametrize(("problem", "count"), [("", 0), ("denied", 1)])
-def test_record_lists_a_restore_without_proof(problem: str, count: int) -> None:
-    tasks = load("tasks/verify.yml")[-1]["block"]
-    task = next(task for task in tasks if task["name"] == "Record the parts of the cluster that do not work")
-    variables = {"__vault_recovery_marker": {"problem": problem}, "__vault_recovery_postcheck": {"unchecked": []}}
-    postcheck = task["custodes.security_dr.vault_recovery_record"]["facts"]["postcheck"]
-    assert len(Templar(DataLoader(), variables).template(postcheck)["unchecked"]) == count

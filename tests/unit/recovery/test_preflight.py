@@ -109,7 +109,7 @@ def decide(nodes: list[dict[str, Any]], **facts: Any) -> Plan:
 def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], action: str) -> None:
     decision = decide(nodes, **facts)
     assert (decision.action, decision.problems) == (action, [])
-    assert any("wait until every node serves" in step for step in decision.steps)
+    assert any("canaries" in step for step in decision.steps)
     assert any("/backups/prod.snap" in step for step in decision.steps) is (action != VERIFY)
 
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import json
 import shutil
-from datetime import datetime, timedelta
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -22,11 +22,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base import p
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, NewerFormatError
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job as lost_window
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import marker, node_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.decide import restart_reason
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.planner import plan_recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.process import Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import preflight as quorum
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import RECOVERED, RunResult
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Restart
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import prepare
 from unit.modules.runner import Runner
 from unit.recovery import test_quorum_preflight as quorum_nodes
 from unit.vault import fake
@@ -70,6 +74,18 @@ def plan(vault, clock, directory, snapshot, now):
     )
 
 
+def plan_with_a_host(start, source, directory, snapshot, **changes):
+    """Start the procedure with a journal, and return the planned action and the reason for a restart."""
+    now = datetime.now(timezone.utc).isoformat()
+    old = copy(source, directory / "journal.json", nodes=[fake.URL], last_at=now, **changes)
+    context = start(hosts=[Host("one", fake.URL)], auth={"token": "hvs.t"}, target_token="hvs.t")
+    assert (context.run["resumed"], context.state["steps"]) == (True, old["steps"])
+    context.run.update(origin_urls=[], controls=True, reports={"one": {"data_directory": None, "stop_problem": ""}})
+    context.save({"chosen": snapshot})
+    prepare.plan(context)
+    return context.plan["action"], restart_reason(context.state)
+
+
 def serve(vault, monkeypatch, cluster_id):
     monkeypatch.setitem(fake.HEALTH, "cluster_id", cluster_id)
     monkeypatch.setitem(fake.SEAL, "cluster_id", cluster_id)
@@ -84,8 +100,9 @@ def last_journal(commit):
     ("commit", "steps", "action"),
     [(commit, *case) for commit, actions in RECOVERY_ACTIONS.items() for case in enumerate(actions)],
 )
-def test_recovery_resumes_at_each_step(vault, clock, tmp_path, monkeypatch, commit, steps, action):
-    _started, old, now = resume(RELEASED / commit / f"recovery_journal/{steps}.json", tmp_path)
+def test_recovery_resumes_at_each_step(start, vault, tmp_path, monkeypatch, commit, steps, action):
+    source = RELEASED / commit / f"recovery_journal/{steps}.json"
+    _started, old, now = resume(source, tmp_path)
     snapshot = last_journal(commit)["snapshot"]
     if action == "initialize":
         fake.node(vault, fake.URL, 501, version="1.21.4")
@@ -100,7 +117,7 @@ def test_recovery_resumes_at_each_step(vault, clock, tmp_path, monkeypatch, comm
         answer = (fake.errors("permission denied"), 403) if is_restored else ({"data": {"policies": ["root"]}}, 200)
         vault.on("GET", "auth/token/lookup-self", *answer)
         vault.on("PUT", "sys/unseal", fake.SEAL)
-    assert plan(vault, clock, tmp_path, snapshot, now)["action"] == action
+    assert plan_with_a_host(start, source, tmp_path, snapshot) == (action, None)
 
     result = Recovery(tmp_path, writes=True).end(RunResult(RECOVERED, 900), now)
     assert "warnings" not in result
@@ -110,11 +127,24 @@ def test_recovery_resumes_at_each_step(vault, clock, tmp_path, monkeypatch, comm
     }
 
 
-@pytest.mark.parametrize("steps", [6, 7])
-def test_recovery_resumes_before_and_after_its_restart(vault, clock, tmp_path, monkeypatch, steps):
-    _started, old, now = resume(RELEASED / f"eaeefc41/restart_journal/{steps}.json", tmp_path)
+@pytest.mark.parametrize(
+    ("sample", "later_steps", "restart"),
+    [
+        (6, [], Restart.TEMPORARY_NAME),
+        (7, [], None),
+        (6, ["Restart Vault on every node, as one had missed the change of keys"], None),
+        (7, ["Begin the restore", "Restore the snapshot"], Restart.TEMPORARY_NAME),
+    ],
+    ids=["before", "after", "after the restart of fec4a4d", "after a second restore"],
+)
+def test_recovery_resumes_before_and_after_its_restart(
+    start, vault, tmp_path, monkeypatch, sample, later_steps, restart
+):
+    source = RELEASED / f"eaeefc41/restart_journal/{sample}.json"
+    old = json.loads(source.read_text())
+    steps = [*old["steps"], *({**old["steps"][-1], "name": name} for name in later_steps)]
     serve(vault, monkeypatch, old["snapshot"]["manifest"]["cluster_id"])
-    assert plan(vault, clock, tmp_path, old["snapshot"], now)["action"] == "verify"
+    assert plan_with_a_host(start, source, tmp_path, old["snapshot"], steps=steps) == ("verify", restart)
 
 
 def test_keys_that_an_earlier_recovery_did_not_create_are_kept(tmp_path):
@@ -211,7 +241,7 @@ def test_rejected_snapshots_may_have_only_a_path(tmp_path):
     )
 
 
-@pytest.mark.parametrize(("content", "reason"), [('{"format": 2}', "format 2"), ("{}", "has no format")])
+@pytest.mark.parametrize(("content", "reason"), [('{"format": 3}', "format 3"), ("{}", "has no format")])
 def test_an_unknown_journal_is_refused_and_kept(tmp_path, content, reason):
     (tmp_path / "journal.json").write_text(content)
     with pytest.raises(FileError, match=reason):

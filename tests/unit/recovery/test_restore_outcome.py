@@ -11,21 +11,17 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible.parsing.dataloader import DataLoader
-from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import restore
 from unit.modules.runner import for_vault
-from unit.recovery.test_replaced_files import CHOSEN, load
+from unit.recovery.test_replaced_files import CHOSEN
 from unit.vault.fake import URL, FakeVault, errors, node
 
 Capture = pytest.CaptureFixture[str]
 
 
 def is_forgotten(result: dict[str, Any]) -> bool:
-    templar = Templar(DataLoader(), {"__vault_recovery_restored": result})
-    when = load("tasks/fail.yml")[0]["when"]
-    return all(map(templar.evaluate_conditional, when if isinstance(when, list) else [when]))
+    return bool(result.get("cluster_unchanged"))
 
 
 def test_manifest_cannot_claim_that_the_upload_began(vault: FakeVault, capsys: Capture, tmp_path: Path) -> None:
@@ -64,16 +60,6 @@ def test_unreadable_file_was_not_sent(vault: FakeVault, tmp_path: Path) -> None:
     with pytest.raises(CustodesError) as caught:
         restore(vault.client(token="hvs.t"), path, True, 1, 1)
     assert is_forgotten(dict(caught.value.fields))
-
-
-@pytest.mark.parametrize(("safety", "expected"), [(None, False), ("a", True), ("b", False)])
-def test_journal_records_whether_the_restore_keeps_the_keys(safety: str | None, expected: bool) -> None:
-    task = next(task for task in load("tasks/restore.yml") if task["name"] == "Record the start of the restore")
-    variables: dict[str, Any] = {"__vault_recovery_chosen_snapshot": {"passport": {"key_generation": "a"}}}
-    if safety:
-        variables["__vault_recovery_safety_snapshot"] = {"key_generation": safety}
-    facts = Templar(DataLoader(), variables).template(task["custodes.security_dr.vault_recovery_record"]["facts"])
-    assert facts["restore_keeps_keys"] is expected
 
 
 @pytest.mark.parametrize(("status", "cluster_id", "expected"), [(429, "old", True), (503, None, False)])

@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    Code,
     FileError,
     RecoveryError,
     VaultConfigError,
@@ -210,7 +211,7 @@ def test_recovery_stops_unless_an_audit_device_works(other_device: str | None, s
 
 def test_failure_to_load_the_restored_keys_is_not_explained_with_guesses() -> None:
     problem = "https://vault-3:8200 failed to load the restored keys and cannot decrypt its data."
-    assert explain_failure(problem, KMS, [{"item": "the nodes"}]) == problem
+    assert explain_failure(problem, KMS, [{"item": "the nodes"}], Code.MISSED_KEYS) == problem
 
 
 def test_manifest_cannot_multiply_the_size_of_the_risks() -> None:
@@ -222,7 +223,7 @@ def test_manifest_cannot_multiply_the_size_of_the_risks() -> None:
 @pytest.mark.parametrize("logs", [[], [{"item": "n1", "line": "transport shutdown"}]])
 def test_removed_node_after_a_restore_points_to_the_source_cluster(logs):
     problem = f"The cluster is not serving after 15 s: https://n2:8200 is {HEALTH_CODES[530]}."
-    message = explain_failure(problem, KMS, logs)
+    message = explain_failure(problem, KMS, logs, Code.REMOVED)
     assert "source cluster is still running" in message
     assert problem in message
-    assert "still running" not in explain_failure(problem, None, logs)
+    assert "still running" not in explain_failure(problem, None, logs, Code.REMOVED)

@@ -1,0 +1,170 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test single steps of a recovery. The nodes, the store and the upload are simulated."""
+
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    Code,
+    RecoveryError,
+    VaultApiError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import prepare, restore, verify
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.verified_upload import mark_unchanged
+from unit.vault.fake import URL, node
+
+NODE = "https://vault-1.example.com:443"
+CHOSEN = {"path": "/a.snap", "sha256": "chosen", "passport": {"key_generation": "a"}, "rejected": []}
+RESTORED = SimpleNamespace(cluster_id="restored", seconds={}, leader=URL)
+
+
+def found(address=None):
+    return Mock(unreachable=[], warnings=[], to_dict=lambda: {**CHOSEN, "manifest": {"node": address}})
+
+
+def choose(context, monkeypatch, address):
+    monkeypatch.setattr(prepare, "find", lambda *_arguments: found(address))
+    monkeypatch.setattr(context, "observe", dict)
+    prepare.choose(context)
+    return context.run["origin_urls"]
+
+
+@pytest.mark.parametrize(
+    ("address", "expected"),
+    [
+        ("https://old:8200/?key=300 d ago", ["https://old:8200"]),
+        ("https://user:300 d ago@old:8200/path", ["https://old:8200"]),
+        ("http://[::1]:8200/", ["http://[::1]:8200"]),
+        ("https://proxy/vault/", []),
+        ("token=300 d ago", []),
+        (None, []),
+    ],
+)
+def test_uses_only_the_address_of_the_node_in_a_manifest(start, monkeypatch, address, expected):
+    assert choose(start(nodes=["https://proxy/vault"]), monkeypatch, address) == expected
+
+
+@pytest.mark.parametrize(
+    ("address", "listed", "same"),
+    [
+        (f"{NODE}//", NODE, True),
+        ("HTTPS://Vault-1.Example.com:443", NODE, True),
+        ("https://vault-1.example.com.:443", NODE, True),
+        (NODE[:-4], NODE, True),
+        ("https://[2001:DB8:0::1]:8200", "https://[2001:db8::1]:8200", True),
+        ("https://vault-1.example.com:8200", NODE, False),
+        ("https://proxy/a", "https://proxy/A", False),
+        ("https://[broken", NODE, False),
+    ],
+)
+def test_recovery_recognizes_its_nodes(start, monkeypatch, address, listed, same):
+    hosts = [Host("one", address.rstrip("/"))]
+    context = start(nodes=[listed], hosts=hosts, production=hosts)
+    origins = choose(context, monkeypatch, address if same else "")
+    expected = ({listed: "one"}, [], []) if same else ({}, [address], [address])
+    assert (context.run["hosts"], context.run["excluded"], origins) == expected
+
+
+def test_downloads_are_separate_from_records_and_safety_snapshots(start, tmp_path, monkeypatch):
+    monkeypatch.setattr(prepare, "fetch", fetch := Mock(return_value=found()))
+    prepare.choose(start(snapshot="latest", store={"type": "filesystem", "path": str(tmp_path)}))
+    assert fetch.call_args.args[2].parent == tmp_path
+
+
+@pytest.fixture
+def replacing(start, vault, monkeypatch):
+    """Return the context of a run that replaces a cluster."""
+    context = start(target_token="hvs.t")
+    context.run["plan"] = {"action": "replace", "cluster_id": "old", "leader": URL, "seal_type": "awskms"}
+    context.state["chosen"] = CHOSEN
+    monkeypatch.setattr(restore, "create_marker", Mock())
+    upload = Mock(gather_peers=Mock(return_value=0), wait_for_nodes=Mock(return_value=(0, None)))
+    upload.restore.return_value = RESTORED
+    monkeypatch.setattr(restore, "upload", upload)
+    return context
+
+
+@pytest.mark.parametrize(
+    ("journal", "expected"),
+    [
+        ({}, "new"),
+        ({"safety_snapshot": "old", "restore": None}, "new"),
+        ({"restore": "begun"}, "new"),
+        ({"safety_snapshot": "old", "restore": "begun"}, "old"),
+        ({"safety_snapshot": "old", "restore": None, "keeps_safety_snapshot": True}, "old"),
+    ],
+)
+def test_every_run_takes_a_safety_snapshot_and_keeps_the_original(replacing, monkeypatch, journal, expected):
+    monkeypatch.setattr(restore, "read_cluster", Mock())
+    monkeypatch.setattr(restore, "take_snapshot", lambda *_: Mock(path="new", info=Mock(passport=CHOSEN["passport"])))
+    replacing.save(journal)
+    restore.take_safety_snapshot(replacing)
+    state = replacing.state
+    assert (state["safety_snapshot"], state["keeps_safety_snapshot"]) == (expected, expected == "old")
+    assert state["steps"][-1]["detail"] == {"safety_snapshot": "new"}
+
+
+@pytest.mark.parametrize(("safety", "expected"), [(None, False), ("a", True), ("b", False)])
+def test_journal_records_whether_the_restore_keeps_the_keys(replacing, safety, expected):
+    replacing.run["safety_key_generation"] = safety
+    restore.restore(replacing)
+    assert replacing.state["restore_keeps_keys"] is expected
+    assert restore.upload.restore.call_args.kwargs["sha256"] == CHOSEN["sha256"]
+
+
+def refusal(code, unchanged=True):
+    return mark_unchanged(VaultApiError("refused", 400, ["refused"]).with_code(code), unchanged)
+
+
+@pytest.mark.parametrize(
+    ("seal", "answers", "forces"),
+    [
+        ("shamir", [RESTORED], [True]),
+        ("awskms", [RESTORED], [False]),
+        ("gcpckms", [refusal(Code.OTHER_SEAL_KEY), RESTORED], [False, True]),
+    ],
+)
+def test_record_says_whether_the_restore_needed_force(replacing, seal, answers, forces):
+    replacing.plan["seal_type"], restore.upload.restore.side_effect = seal, answers
+    restore.restore(replacing)
+    assert [call.kwargs["force"] for call in restore.upload.restore.call_args_list] == forces
+    assert replacing.state["steps"][-1]["detail"]["forced"] is forces[-1]
+
+
+@pytest.mark.parametrize(
+    ("seal", "error", "state"),
+    [
+        ("static", refusal(Code.OTHER_SEAL_KEY), None),
+        ("transit", refusal(Code.OTHER_SEAL_KEY), None),
+        ("awskms", refusal(None), None),
+        ("awskms", refusal(Code.SERVER_ERROR, unchanged=False), "begun"),
+    ],
+)
+def test_other_failures_are_not_forced_and_only_a_refusal_is_forgotten(replacing, seal, error, state):
+    replacing.plan["seal_type"], restore.upload.restore.side_effect = seal, error
+    with pytest.raises(VaultApiError):
+        restore.restore(replacing)
+    assert [call.kwargs["force"] for call in restore.upload.restore.call_args_list] == [False]
+    assert replacing.state["restore"] == state
+
+
+def test_remaining_marker_makes_the_next_run_restore_again(replacing, monkeypatch):
+    monkeypatch.setattr(verify, "check_marker", Mock(side_effect=RecoveryError("not restored")))
+    replacing.save({"restore": "done"})
+    with pytest.raises(RecoveryError):
+        verify.read_canaries(replacing)
+    assert replacing.state["restore"] is None
+
+
+@pytest.mark.parametrize(("problem", "count"), [("", 0), ("denied", 1)])
+def test_record_lists_a_restore_without_proof(start, vault, monkeypatch, problem, count):
+    node(vault, URL, 200)
+    context = start(auth={"token": "hvs.t"})
+    context.run["marker_problem"], context.state["secrets"] = problem, []
+    monkeypatch.setattr(verify, "check_cluster", Mock(return_value={"problems": [], "leases": [], "unchecked": []}))
+    verify.postcheck(context)
+    assert len(context.state["postcheck"]["unchecked"]) == count
