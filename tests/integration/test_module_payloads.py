@@ -10,7 +10,6 @@ Most other tests run modules from the checkout, where every import works. test_l
 from __future__ import annotations
 
 import re
-import sys
 from pathlib import Path
 
 import ansible_collections.custodes.security_dr as collection
@@ -48,21 +47,3 @@ def test_every_module_starts_and_rejects_unknown_options(ansible: Ansible) -> No
         assert result["failed"] is True, name
         # This message comes from argument validation. A missing import would cause a traceback before that.
         assert re.match(VALIDATION_ERROR, result["msg"]), result
-
-
-def test_module_starts_no_process_if_it_uses_the_controller_python(ansible: Ansible) -> None:
-    base_task = task("vault_cluster_info", nodes=["http://127.0.0.1:1"], token="hvs.of-no-server")
-    variables = {"ansible_python_interpreter": sys.executable}
-    same_env_task, other_env_task = (
-        base_task._replace(keywords={**base_task.keywords, "vars": variables, "environment": environment})
-        for environment in ({}, {"VAULT_NAMESPACE": "another"})
-    )
-    no_shell = {"ANSIBLE_EXECUTABLE": "/nonexistent/sh"}
-    in_process_result, subprocess_result = ansible.run_by_playbook(
-        [same_env_task, other_env_task], env=no_shell, typed_failures=False
-    )
-    assert in_process_result["nodes"][0]["problem"].startswith(
-        "GET sys/health at http://127.0.0.1:1: connection refused"
-    )
-    # A different environment requires a separate process.
-    assert "/nonexistent/sh" in subprocess_result["msg"]

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 import yaml
 from lab.playbook import FEWER_FORKS, ROOT, Playbook
+from lab.processes import free_port
 
 PLAYBOOKS = sorted(path.name for path in (ROOT / "playbooks").glob("*.yml") if "-" not in path.name)
 GROUPS = (
@@ -31,7 +32,11 @@ RUN_BY_A_PLAYBOOK = {"vault_recovery", "vault_quorum", "ca_rotation", "dr_drill"
 
 def write_inventory(directory: Path, others: Sequence[str]) -> Path:
     """Write an inventory of unreachable hosts, so that any task that runs on a host fails."""
-    unreachable = {"ansible_host": "127.0.0.1", "ansible_port": 9, "ansible_ssh_common_args": "-o ConnectTimeout=1"}
+    unreachable = {
+        "ansible_host": "127.0.0.1",
+        "ansible_port": free_port(),
+        "ansible_ssh_common_args": "-o ConnectTimeout=1",
+    }
     hosts = {group: {"hosts": {f"host-of-{group.replace('_', '-')}": unreachable}} for group in GROUPS}
     file = directory / "inventory.json"
     file.write_text(

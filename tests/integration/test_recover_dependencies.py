@@ -17,20 +17,14 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
 from lab import Lab
 from lab.backup import RECOVERY_ROLE, back_up, documented_recovery_policy, rekey
-from lab.playbook import FORKED_MODULES, Origin, Playbook, make_origin
+from lab.playbook import Origin, make_origin
 from lab.processes import free_port, wait_for
+from lab.recovery import Recovery
 
 
-def recovery(origin: Origin, directory: Path) -> Playbook:
+def recovery_of(origin: Origin, directory: Path) -> Recovery:
     origin.cluster.client().sys.create_or_update_policy("recovery-verify", documented_recovery_policy())
-    playbook = origin.playbook(
-        directory,
-        login=origin.seed.recovery,
-        vault_recovery_snapshot=str(directory / "snapshots"),
-        vault_recovery_redundancy_timeout=0,
-        vault_recovery_dynamic_canaries=[],
-    )
-    return replace(playbook, env=FORKED_MODULES)
+    return Recovery.of(origin, directory, snapshot=str(directory / "snapshots"), dynamic_canaries=[])
 
 
 def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_upload(
@@ -38,7 +32,7 @@ def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_uplo
 ) -> None:
     origin = make_origin(lab, "rekeyed", nodes=1, awskms=False, database=False)
     request.addfinalizer(origin.cluster.stop)
-    cluster, client, playbook = origin.cluster, origin.cluster.client(), recovery(origin, tmp_path)
+    cluster, client, recovery = origin.cluster, origin.cluster.client(), recovery_of(origin, tmp_path)
     cluster.configure(unsafe_allow_api_audit_creation=True)
     cluster.stop()
     cluster.start()
@@ -64,22 +58,22 @@ def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_uplo
     shutil.rmtree(tmp_path / "lost")
     (tmp_path / "lost").touch()
     old = str(tmp_path / "snapshots" / before.snapshot["name"])
-    refused = playbook.run("-vvv", vault_recovery_snapshot=old, vault_recovery_key_shares=new_keys)
+    refused = recovery.run(snapshot=old, key_shares=new_keys)
     assert "do not unseal this snapshot. This snapshot is from before the rekey" in refused.record["problem"]
     assert "The audit device lost/ cannot log" in refused.flat_output
     assert not any(key in refused.output for key in new_keys)
     assert cluster.nodes[0].health() == 501
 
-    record = playbook.run(vault_recovery_snapshot=old).record
+    record = recovery.run(snapshot=old).record
     assert "The leader refused the snapshot" in record["problem"]
     assert record["restore"] is None
 
     # A run that is killed during the upload leaves this state. The restart seals the node, as a restore would.
-    Journal.load(playbook.directory).record_facts(restore="begun")
+    Journal.load(recovery.directory).record_facts(restore="begun")
     (tmp_path / "missing").mkdir()
     cluster.stop()
     cluster.start()
-    finished = playbook.run(vault_recovery_snapshot=old)
+    finished = recovery.run(snapshot=old)
     assert finished.rc == 0, finished.output
     assert "Status: recovered, ACTION REQUIRED" in finished.flat_output, finished.output
     [problem] = finished.record["postcheck"]["problems"]
@@ -94,24 +88,24 @@ def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     request.addfinalizer(origin.cluster.stop)
     if not origin.seed.dynamic_canaries:
         pytest.skip("this build of the server has no database engine")
-    cluster, client, playbook = origin.cluster, origin.cluster.client(), recovery(origin, tmp_path)
+    cluster, client, recovery = origin.cluster, origin.cluster.client(), recovery_of(origin, tmp_path)
     client.write_data("sys/quotas/rate-limit/logins", data={"path": "auth/approle/login", "rate": 1, "interval": "4s"})
     expiring, lasting = (client.read("database/creds/readonly") for _number in range(2))
     client.sys.renew_lease(expiring["lease_id"], increment=20)
     back_up(client, cluster.ca_file, tmp_path)
     client.sys.renew_lease(expiring["lease_id"], increment=3600)
-    newer_login = {**playbook.variables["vault_recovery_auth"], **client.write(f"{RECOVERY_ROLE}/secret-id")["data"]}
+    newer_login = {**recovery.settings.auth, **client.write(f"{RECOVERY_ROLE}/secret-id")["data"]}
     newer_login = {name: newer_login[name] for name in ("auth_method", "role_id", "secret_id")}
     rekey(client, origin.keys, cluster.server.product == "OpenBao")
     assert "Keep the previous key shares" in back_up(client, cluster.ca_file, tmp_path).warnings[0]
     max((tmp_path / "snapshots").glob("*.snap")).unlink()
 
     cluster.wipe_and_start()
-    plan = playbook.run("--check")
+    plan = recovery.run(check=True)
     assert plan.rc != 0
     assert "database/creds/readonly: 1 of 2" in plan.flat_output
     assert "accepts only secret IDs issued at or before" in plan.flat_output
-    refused = playbook.run(vault_recovery_accept_risks="leases", vault_recovery_auth=newer_login)
+    refused = recovery.run(accept_risks=["leases"], auth=newer_login)
     assert "knows only the credentials and policies that existed at" in refused.record["problem"]
 
     def has_account(lease: dict[str, dict[str, str]]) -> bool:
@@ -127,7 +121,7 @@ def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     cluster.configure(listener=[listener, {"tcp": temporary}], enable_unauthenticated_access=["generate-root"])
     cluster.restart()
     accessors, login_file = client.list("auth/token/accessors")["data"], tmp_path / "login.json"
-    created = replace(playbook, name="playbooks/recover_vault_login.yml").run(
+    created = replace(origin.playbook(tmp_path), name="playbooks/recover_vault_login.yml").run(
         "-vvv", vault_login_url=f"https://{address}", vault_login_role=RECOVERY_ROLE, vault_login_file=str(login_file)
     )
     assert created.rc == 0, created.output
@@ -141,7 +135,7 @@ def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     # Other tests use the same database.
     request.addfinalizer(lambda: set_password(lab.postgres.password))
     set_password("rotated-after-the-snapshot")
-    finished = playbook.run(**login)
+    finished = recovery.run(auth=login["vault_recovery_auth"])
     assert finished.rc == 0, finished.output
     revoked, connection = finished.record["postcheck"]["problems"]
     assert "1 of 2 were revoked" in revoked

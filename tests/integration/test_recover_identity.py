@@ -9,7 +9,12 @@ import base64
 import json
 
 import pytest
-from lab.playbook import FORKED_MODULES, Playbook, accessors, take_snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Step
+from lab.playbook import Origin, accessors, take_snapshot
+from lab.processes import wait_for
+from lab.recovery import Recovery, kill
 from lab.seed import seed
 
 
@@ -19,7 +24,7 @@ def read_names(cluster):
 
 @pytest.fixture
 def lose_cluster(lab, tmp_path, request):
-    """Return a function that wipes an unnamed cluster. It returns the cluster, its name, its token and a playbook."""
+    """Return a function that wipes an unnamed cluster. It returns the cluster, its name, its token and a recovery."""
 
     def lose(nodes, awskms):
         cluster = lab.cluster(f"unnamed-{tmp_path.name}", nodes=nodes, awskms=awskms, start=False)
@@ -28,22 +33,10 @@ def lose_cluster(lab, tmp_path, request):
         cluster.start()
         cluster.initialize(wait_voters=False)
         seeded, name, token = seed(cluster, None), read_names(cluster)[0], cluster.root_token
-        login = {"auth_method": "approle", "role_id": seeded.recovery.role_id, "secret_id": seeded.recovery.secret_id}
-        variables = {
-            "vault_recovery_snapshot": str(take_snapshot(cluster, tmp_path / "snapshots", manifest=False)),
-            "vault_recovery_directory": str(tmp_path / "recovery"),
-            "vault_recovery_key_shares": cluster.keys[: cluster.threshold],
-            "vault_recovery_canaries": [seeded.canary],
-            "vault_recovery_auth": login,
-            "vault_recovery_redundancy_timeout": 0,
-        }
+        snapshot = take_snapshot(cluster, tmp_path / "snapshots", manifest=False)
+        origin = Origin(cluster, seeded, token, cluster.keys, cluster.threshold, (), lab.inventory(cluster), snapshot)
         cluster.wipe_and_start()
-        return (
-            cluster,
-            name,
-            token,
-            Playbook(variables, tmp_path / "recovery", lab.inventory(cluster), env=FORKED_MODULES),
-        )
+        return cluster, name, token, Recovery.of(origin, tmp_path)
 
     return lose
 
@@ -56,60 +49,53 @@ def assert_continued(finished):
 
 @pytest.mark.both_products
 def test_nodes_that_cannot_restart_continue_and_can_be_recovered_again(lose_cluster):
-    cluster, name, token, playbook = lose_cluster(nodes=3, awskms=False)
-    inventory = json.loads(playbook.inventory.read_text())
-    for host in inventory["vault"]["hosts"].values():
-        host.update(vault_recovery_stop_command="false", vault_recovery_start_command="false")
-    playbook.inventory.write_text(json.dumps(inventory))
-    failed = playbook.run(vault_recovery_auth={"token": "wrong"})
-    assert failed.rc == 2, failed.output
-    assert "Unseal every node" in [step["name"] for step in failed.record["steps"]], failed.output
+    cluster, name, token, recovery = lose_cluster(nodes=3, awskms=False)
+    recovery.set_commands(stop="false", start="false")
+    failed = recovery.run(auth={"token": "wrong"})
+    assert failed.code is Code.LOGIN_REFUSED, failed.output
     assert read_names(cluster)[0] != name
-    assert playbook.run("--check").rc == 0
-    finished = playbook.run()
+    assert recovery.run(check=True).rc == 0
+    finished = recovery.run()
     assert_continued(finished)
     assert [action for action in finished.record["required_actions"] if read_names(cluster)[0] in action]
 
-    again = playbook.run(vault_recovery_confirm=name, vault_recovery_target_token=token)
+    again = recovery.run(confirm=name, target_token=token)
     assert again.rc == 0, again.output
-    (manifest,) = playbook.directory.glob(f"{name}-*.snap.json")
+    (manifest,) = recovery.directory.glob(f"{name}-*.snap.json")
     assert json.loads(manifest.read_text())["cluster_name"] == name
 
 
 @pytest.mark.both_products
 def test_run_that_is_killed_before_it_records_the_id_continues(lose_cluster):
-    cluster, name, _token, playbook = lose_cluster(nodes=3, awskms=False)
-    run = playbook.start()
-    run.wait_for_task("Wait until every node serves requests and reports the same leader")
-    run.kill_all()
+    cluster, name, _token, recovery = lose_cluster(nodes=2, awskms=False)
+    assert recovery.run(before={Step.JOIN: kill}).rc == -9
+    wait_for("the nodes have started", lambda: all(node.health() for node in cluster.nodes))
+    cluster.unseal_all(recovery.settings.key_shares)
     cluster.wait_ready_all()
-    assert_continued(playbook.run())
-    assert read_names(cluster) == [name] * 3
+    assert_continued(recovery.run())
+    assert read_names(cluster) == [name] * 2
 
 
 @pytest.mark.vault
 def test_auto_unseal_continues_with_key_shares_after_a_kill_during_the_restore(lose_cluster):
-    cluster, name, token, playbook = lose_cluster(nodes=1, awskms=True)
-    run = playbook.start()
-    run.wait_for_task("Stop Vault on every node")
-    run.kill_all()
+    cluster, name, token, recovery = lose_cluster(nodes=1, awskms=True)
+    assert recovery.run(before={Step.RESTART: kill}).rc == -9
     # Simulate a kill between the upload and its journal entry.
-    journal = playbook.directory / "journal.json"
-    journal.write_text(json.dumps({**json.loads(journal.read_text()), "restore": "begun", "restored_cluster_id": None}))
+    Journal.load(recovery.directory).record_facts(restore="begun", restored_cluster_id=None)
     cluster.restart()
     tokens = accessors(cluster, token)
-    assert_continued(playbook.run(vault_recovery_auth={}))
+    assert_continued(recovery.run(auth={}))
     assert (read_names(cluster), accessors(cluster, token)) == ([name], tokens)
 
 
 def test_other_cluster_at_the_same_address_is_refused_even_with_a_valid_login(lose_cluster):
-    cluster, _name, _token, playbook = lose_cluster(nodes=1, awskms=False)
+    cluster, _name, _token, recovery = lose_cluster(nodes=1, awskms=False)
     wrong_shares = [base64.b64encode(letter * 33).decode() for letter in (b"v", b"w")]
-    failed = playbook.run(vault_recovery_key_shares=wrong_shares, vault_recovery_accept_risks=["key_shares"])
+    failed = recovery.run(key_shares=wrong_shares, accept_risks=["key_shares"])
     assert failed.record["restore"] == "done", failed.output
     cluster.wipe_and_start()
     cluster.initialize(wait_voters=False)
     seed(cluster, None)
-    refused = playbook.run(vault_recovery_auth={"token": cluster.root_token})
-    assert refused.record["failed_task"] == "Check every node and plan the recovery", refused.output
+    refused = recovery.run(auth={"token": cluster.root_token})
+    assert refused.failed_step is Step.PLAN, refused.output
     assert "vault_recovery_confirm" in refused.record["problem"]

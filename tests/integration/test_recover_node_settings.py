@@ -6,13 +6,15 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
-from lab.playbook import FORKED_MODULES, make_origin
-from lab.processes import free_port, wait_for
+from lab.playbook import make_origin
+from lab.processes import wait_for
+from lab.recovery import Recovery
 
 
 @pytest.fixture(scope="module")
@@ -22,10 +24,8 @@ def origin(lab):
     return origin
 
 
-def recovery(lab, origin, target, directory):
-    playbook = origin.playbook(directory, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)
-    playbook.inventory, playbook.env = lab.inventory(target), FORKED_MODULES
-    return playbook
+def recovery_on(lab, origin, target, directory):
+    return Recovery.of(replace(origin, cluster=target, inventory=lab.inventory(target)), directory)
 
 
 def test_listener_that_requires_client_certificates(lab, origin, tmp_path):
@@ -39,43 +39,23 @@ def test_listener_that_requires_client_certificates(lab, origin, tmp_path):
     pair = tuple(map(str, lab.authority.issue("operator")))
     client = VaultClient(Connection(node.address, str(target.ca_file), proxies={}, client_cert=pair))
     wait_for("the node responds", lambda: read_health(client).reachable)
-    playbook = recovery(lab, origin, target, tmp_path)
+    recovery = recovery_on(lab, origin, target, tmp_path)
     certificate = {"cert_auth_public_key": pair[0], "cert_auth_private_key": pair[1]}
 
-    assert "requires a client certificate" in playbook.run().record["problem"]
+    assert "requires a client certificate" in recovery.run().record["problem"]
 
-    malformed = playbook.run("-vvv", vault_recovery_auth={**certificate, "token": "not-for-the-output\n"})
+    malformed = recovery.run(auth={**certificate, "token": "not-for-the-output\n"})
     assert "line break" in malformed.record["problem"]
-    assert "not-for-the-output" not in malformed.output
+    assert "not-for-the-output" not in malformed.output + json.dumps([malformed.record, recovery.journal])
     assert not read_health(client).initialized
 
     # OpenBao generates no root token from key shares.
-    login = {} if target.server.product == "Vault" else playbook.variables["vault_recovery_auth"]
-    finished = playbook.run(vault_recovery_auth={**certificate, **login})
+    login = {} if target.server.product == "Vault" else recovery.settings.auth
+    finished = recovery.run(auth={**certificate, **login})
     assert finished.rc == 0, finished.output
     client.token = origin.root_token
     assert client.request("GET", origin.seed.canary_v1)["data"] == origin.seed.value
     target.stop()
-
-
-def test_stop_command_that_cannot_work_is_found_before_the_restore(lab, tmp_path):
-    origin = make_origin(lab, "unit", nodes=1, database=False)
-    origin.cluster.wipe_and_start()
-    playbook = recovery(lab, origin, origin.cluster, tmp_path)
-    # A node that is left out joins later, which requires a restart on every product.
-    groups = json.loads(playbook.inventory.read_text())
-    groups["vault"]["hosts"]["later"] = {"vault_api_addr": f"https://127.0.0.1:{free_port()}"}
-    playbook.inventory.write_text(json.dumps(groups))
-    playbook.variables["vault_recovery_nodes"] = origin.cluster.addresses
-
-    refused = playbook.run(vault_recovery_stop_command="systemctl stop custodes-no-such-unit")
-    assert "vault_recovery_stop_command" in refused.record["problem"]
-    assert origin.cluster.nodes[0].health() == 501
-
-    checked = playbook.run("--check", vault_recovery_stop_command=f"touch {tmp_path}/stopped")
-    assert checked.rc == 0, checked.output
-    assert not (tmp_path / "stopped").exists()
-    origin.cluster.stop()
 
 
 @pytest.mark.parametrize("auto_unseal", [False, True])
@@ -90,9 +70,10 @@ def test_nodes_without_retry_join_are_joined(lab, origin, tmp_path, auto_unseal)
         node.config_file.write_text(json.dumps(config))
     target.start()
 
-    finished = recovery(lab, origin, target, tmp_path).run(vault_recovery_wait_timeout=40)
+    finished = recovery_on(lab, origin, target, tmp_path).run(wait_timeout=40)
 
-    assert finished.rc == 0, finished.record["problem"]
+    assert finished.rc == 0, finished.output
+    assert finished.commands == (("stop", "vault-2"), ("stop", "vault-1"), ("start", "vault-1"), ("start", "vault-2"))
     for node in target.nodes:
         assert target.client(node, origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value
     target.stop()

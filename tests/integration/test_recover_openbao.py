@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -15,12 +14,16 @@ from typing import Any
 import hvac
 import pytest
 import requests
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.approle import SNAPSHOT_POLICY
 from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab
-from lab.playbook import FORKED_MODULES, Origin, Playbook, make_origin, take_snapshot
+from lab.playbook import Origin, make_origin, take_snapshot
 from lab.processes import wait_for
+from lab.recovery import Recovery
 from lab.vault import VaultNode, audit_stanza
 
 pytestmark = pytest.mark.openbao
@@ -38,11 +41,6 @@ def start(lab: Lab, request: pytest.FixtureRequest) -> Callable[..., Origin]:
     return start_origin
 
 
-def recovery(origin: Origin, directory: Path, **variables: Any) -> Playbook:
-    playbook = origin.playbook(directory, vault_recovery_redundancy_timeout=0, **variables)
-    return replace(playbook, env=FORKED_MODULES)
-
-
 def serves_reads(node: VaultNode, token: str) -> bool:
     headers = {"X-Vault-Token": token, "X-Vault-No-Request-Forwarding": "true"}
     url = f"{node.address}/v1/auth/token/lookup-self"
@@ -50,28 +48,30 @@ def serves_reads(node: VaultNode, token: str) -> bool:
 
 
 def test_recovery_does_not_succeed_while_a_standby_is_stale(start: Callable[..., Origin], tmp_path: Path) -> None:
-    origin = start("stale-standby")
-    cluster = origin.cluster
+    origin = start("stale-standby", nodes=2)
+    cluster, temporary_tokens = origin.cluster, []
     cluster.configure(disable_standby_reads=None)
     cluster.wipe_and_start()
-    playbook = recovery(origin, tmp_path, login=origin.seed.recovery)
-    run = playbook.start("-vvv", vault_recovery_stop_command="true", vault_recovery_start_command="true")
-    # A standby has the temporary cluster's mounts only if it was unsealed before the restore.
-    run.wait_for_task("Record the start of the restore")
-    run.pause()
-    cluster.wait_ready_all()
-    temporary_token = json.loads((playbook.directory / "init.json").read_text())["root_token"]
-    for node in cluster.nodes:
-        wait_for("it serves reads", partial(serves_reads, node, temporary_token))
-    run.resume()
-    failed = run.finish()
-    assert failed.record["status"] == "failed"
+
+    def wait_for_the_standby():
+        # A standby has the temporary cluster's mounts only if it was unsealed before the restore.
+        cluster.wait_ready_all()
+        temporary_tokens.append(json.loads((tmp_path / "recovery/init.json").read_text())["root_token"])
+        for node in cluster.nodes:
+            wait_for("it serves reads", partial(serves_reads, node, temporary_tokens[0]))
+
+    # Without an inventory, the restore runs on all nodes, and nothing restarts them.
+    failed = Recovery.of(origin, tmp_path, hosts=False, wait_timeout=15).run(
+        before={Step.RESTORE: wait_for_the_standby}
+    )
+    assert (failed.record["status"], failed.record["restore"]) == ("failed", "done")
     assert "Stop OpenBao on all nodes" in failed.record["problem"]
-    assert temporary_token not in failed.output
+    assert temporary_tokens[0] not in failed.output
     assert origin.seed.value["value"] not in failed.output
 
-    # The journal already lists a restart, so only the comparison of the nodes can cause a second restart.
-    finished = playbook.run()
+    # If the journal already lists a restart, only the comparison of the nodes can cause another one.
+    Journal.load(failed.directory).record_facts(restarted=True)
+    finished = Recovery.of(origin, tmp_path, wait_timeout=15).run()
     assert finished.rc == 0, finished.output
     assert finished.record_file.with_suffix(".md").read_text().startswith("# OpenBao recovery")
     for node in cluster.nodes:
@@ -116,13 +116,9 @@ def test_recovery_needs_the_audit_stanzas_and_the_key_of_a_sealed_namespace(
     )
     assert read["readable"] is True
     without_manifest = take_snapshot(cluster, tmp_path / "bare", manifest=False)
-    playbook = recovery(
-        origin,
-        tmp_path,
-        vault_recovery_snapshot=backup["path"],
-        vault_recovery_namespace="team",
-        vault_recovery_canaries=["kv/canary"],
-        vault_recovery_auth={"auth_method": "userpass", "username": "dr", "password": origin.seed.password},
+    login = {"auth_method": "userpass", "username": "dr", "password": origin.seed.password}
+    recovery = Recovery.of(
+        origin, tmp_path, hosts=False, snapshot=backup["path"], namespace="team", canaries=["kv/canary"], auth=login
     )
 
     # The new node initializes itself.
@@ -135,14 +131,14 @@ def test_recovery_needs_the_audit_stanzas_and_the_key_of_a_sealed_namespace(
     # The new node has no audit stanza.
     cluster.configure(initialize=None)
     cluster.wipe_and_start()
-    record = playbook.run().record
+    record = recovery.run().record
     assert 'lacks these stanzas of the source cluster: audit "file" "main"' in record["problem"]
     assert record["restore"] is None
     refusal, allowed = ansible.run(
         [task("vault_raft_restore", check=True, allow_audit_removal=allow) for allow in (False, True)],
         **connection,
         path=str(without_manifest),
-        token=json.loads((playbook.directory / "init.json").read_text())["root_token"],
+        token=json.loads((recovery.directory / "init.json").read_text())["root_token"],
     )
     assert "has 0 audit stanzas, but the snapshot has 1" in refusal["msg"]
     assert allowed["changed"] is True
@@ -150,10 +146,10 @@ def test_recovery_needs_the_audit_stanzas_and_the_key_of_a_sealed_namespace(
     # The snapshot is restored, but the namespace is sealed.
     cluster.configure(audit=audit_stanza(tmp_path))
     cluster.restart()
-    assert "Run 'bao namespace unseal NAME'" in playbook.run().record["problem"]
+    assert "Run 'bao namespace unseal NAME'" in recovery.run().record["problem"]
 
     client.write("sys/namespaces/team/unseal", key=namespace_key)
-    finished = playbook.run()
+    finished = recovery.run()
     assert finished.rc == 0, finished.output
     assert "ACTION REQUIRED: Namespaces with their own seal: 1." in finished.flat_output
     assert client.write("sys/audit-hash/main", input="x")["hash"] == audit_hash
@@ -164,11 +160,11 @@ def test_wrong_static_key_is_refused_before_the_restore(start: Callable[..., Ori
     cluster = origin.cluster
     cluster.configure(seal={"static": {"current_key_id": "k2", "current_key": "22" * 32}})
     cluster.wipe_and_start()
-    plan = recovery(origin, tmp_path, login=origin.seed.recovery).run("--check")
+    plan = Recovery.of(origin, tmp_path).run(check=True)
     assert "sealed with the key k1, but vault-1 has the key k2" in plan.flat_output
     cluster.configure(seal={"static": {"current_key_id": "k1", "current_key": "22" * 32}})
     cluster.wipe_and_start()
-    failed = recovery(origin, tmp_path, login=origin.seed.recovery).run()
+    failed = Recovery.of(origin, tmp_path).run()
     assert "Seal: static, key ID k1" in failed.flat_output
-    assert "static seal cannot decrypt this snapshot" in failed.record["problem"]
+    assert (failed.code, failed.record["restore"]) == (Code.OTHER_SEAL_KEY, None), failed.output
     assert cluster.nodes[0].health() == 200

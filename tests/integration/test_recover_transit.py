@@ -7,9 +7,11 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code
 from integration.run_ansible import Ansible
 from lab import Lab
-from lab.playbook import FORKED_MODULES, make_origin
+from lab.playbook import make_origin
+from lab.recovery import Recovery
 from lab.restored import node_options, restore
 
 
@@ -47,17 +49,22 @@ def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible,
 
         origin.cluster.destroy()
         transit.client().sys.seal()
-        playbook = origin.playbook(
-            tmp_path, login=origin.seed.recovery, vault_server_seal_type="transit", vault_server_seal_options=options
-        )
-        playbook.env = FORKED_MODULES
-        assert "Recover or unseal the transit cluster first" in playbook.run().flat_output
-        assert (
-            "If that cluster is lost too, recover it first" in playbook.run(vault_recovery_transit_url="").flat_output
-        )
+        recovery = Recovery.of(origin, tmp_path)
+        recovery.settings.hosts[0] = recovery.settings.hosts[0]._replace(transit_url=options["address"])
+        assert transit.addresses[0] in recovery.run().record["problem"]
+        assert "If that cluster is lost too, recover it first" in recovery.run(transit_url="").flat_output
 
+        # Another transit key cannot decrypt the snapshot. A forced restore would seal the node permanently.
         transit.unseal_all()
         transit.wait_active()
+        transit.client().write("transit/keys/other")
+        origin.cluster.configure(seal={"transit": {**origin.cluster.seal["transit"], "key_name": "other"}})
         origin.cluster.start()
-        finished = playbook.run()
-        assert finished.rc == 0, finished.output
+        refused = recovery.run()
+        assert (refused.code, refused.record["restore"]) == (Code.OTHER_SEAL_KEY, None), refused.output
+        assert origin.cluster.nodes[0].health() == 200
+
+        origin.cluster.configure(seal=origin.cluster.seal)
+        origin.cluster.wipe_and_start()
+        finished = recovery.run()
+        assert (finished.rc, finished.details("forced")) == (0, [False]), finished.output

@@ -9,6 +9,7 @@ import base64
 import json
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -17,44 +18,36 @@ from typing import Any
 import hvac
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Restart, Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from integration.run_ansible import Ansible
 from lab import Lab
-from lab.binaries import server
-from lab.playbook import (
-    FORKED_MODULES,
-    RESTART,
-    RESTART_STANDBYS,
-    Finished,
-    Origin,
-    Playbook,
-    accessors,
-    make_origin,
-)
+from lab.playbook import Finished, Origin, Playbook, accessors, make_origin
+from lab.processes import wait_for
+from lab.recovery import Recovery
 
 STEPS = [
     "Choose the snapshot",
     "Preflight",
+    "Stop the other nodes",
     "Begin to initialize",
     "Initialize a temporary cluster",
     "Begin the restore",
     "Restore the snapshot",
+    f"Restart every node: {Restart.ONE_NODE.value}",
+    "Wait for every node",
     "Read the canaries on every node",
     "Issue the dynamic canaries",
     "Check the dependencies",
     "Tolerates the loss of a node",
 ]
-SKIP_REDUNDANCY_WAIT = {"vault_recovery_redundancy_timeout": 0}
-"""Variables for tests that do not check fault tolerance."""
-
 SECRET_KEY = "store-secret-key"
 BUCKET = "recovery"
 
 
 @pytest.fixture(scope="module")
 def origin(lab: Lab) -> Iterator[Origin]:
-    """Return three Vault nodes or one OpenBao node. test_recover_vault_faults.py covers three OpenBao nodes."""
-    origin = make_origin(lab, nodes=3 if server().product == "Vault" else 1)
+    origin = make_origin(lab)
     yield origin
     origin.cluster.stop()
 
@@ -128,7 +121,7 @@ class TotalLossRecovery:
 def total(
     lab: Lab, origin: Origin, store: dict[str, Any], tmp_path_factory: pytest.TempPathFactory
 ) -> TotalLossRecovery:
-    """Run in check mode, kill one run during the download and another run after the download, and then recover."""
+    """Run the playbook in check mode, and then recover."""
     directory = tmp_path_factory.mktemp("total")
     if origin.seed.dynamic_canaries:
         lab.postgres.query("ALTER SYSTEM SET log_statement = 'ddl'")
@@ -137,25 +130,29 @@ def total(
     playbook = origin.playbook(
         directory, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store
     )
-    playbook.env = FORKED_MODULES
-    check_run = playbook.run("--check")
+    check_run = playbook.run("--check", "-vvv")
     checked_health, checked_left = [node.health() for node in origin.cluster.nodes], playbook.directory.exists()
 
-    for task in ("Fetch and verify the snapshot from its store", "Check every node and plan the recovery"):
-        killed = playbook.start()
-        killed.wait_for_task(task)
-        killed.kill_all()
-    # Ansible works the same with both products, so one recovery with an unmodified Ansible is enough.
-    patches = FORKED_MODULES if server().product == "Vault" else {}
-    playbook.env = {**patches, "ANSIBLE_LOG_PATH": str(directory / "ansible.log")}
+    playbook.env = {"ANSIBLE_LOG_PATH": str(directory / "ansible.log")}
     run = playbook.start("-vvv")
-    run.wait_for_task("Wait for the Raft peers and restore the snapshot on the leader")
     init_file, journal_file = playbook.directory / "init.json", playbook.directory / "journal.json"
+    wait_for(
+        "the temporary keys",
+        lambda: "PLAY RECAP" in run.output or (init_file.exists() and init_file.read_text().strip()),
+        300,
+    )
+    assert init_file.exists(), run.output
     temporary = json.loads(init_file.read_text())
     modes = {file.name: oct(file.stat().st_mode & 0o777) for file in (init_file, journal_file)}
     assert set(modes.values()) == {"0o600"}, modes
-    run.wait_for_task("Wait until the cluster tolerates the loss of a node")
-    journal = journal_file.read_text()
+    journals = set()
+
+    def read_journal_until_the_end():
+        with suppress(FileNotFoundError):
+            journals.add(journal_file.read_text())
+        return "PLAY RECAP" in run.output
+
+    wait_for("the playbook ends", read_journal_until_the_end, 300)
     finished = run.finish()
     home = playbook.directory.with_name("recovery-home")
     logged = lab.postgres.log_file.read_text() if origin.seed.dynamic_canaries else ""
@@ -172,7 +169,7 @@ def total(
             for file in home.rglob("*")
             if file.is_file() and file.name != "variables.json"
         ),
-        journal=journal,
+        journal="".join(journals),
         log=(directory / "ansible.log").read_text(),
         others={
             file.name: file.read_text(errors="replace")
@@ -202,6 +199,7 @@ def test_check_mode_reports_the_plan_and_changes_nothing(total: TotalLossRecover
 def test_recovers_all_secrets_of_a_lost_cluster(total: TotalLossRecovery) -> None:
     assert total.finished.rc == 0, total.finished.output
     assert_recovered(total.origin)
+    assert not list(total.origin.cluster.directory.glob("*/recovery.lock"))
 
 
 @pytest.mark.both_products
@@ -232,11 +230,8 @@ def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> Non
 @pytest.mark.both_products
 def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:
     record = total.finished.record
-    assert (record["status"], record["problem"], record["runs"]) == ("recovered", None, 3)
-    # A race in Vault can make a node miss the key change during a restore. The playbook then restarts Vault.
-    names = [step["name"] for step in record["steps"] if step["run"] == 3]
-    names = [name for name in names if name not in (RESTART, RESTART_STANDBYS)]
-    assert names == steps(total)
+    assert (record["status"], record["problem"], record["runs"]) == ("recovered", None, 1)
+    assert [step["name"] for step in record["steps"]] == steps(total)
     assert all(step["seconds"] >= 0 for step in record["steps"])
     assert not [item for item in record["postcheck"]["unchecked"] if "restore" in item]
     assert record["redundant"] is (len(total.origin.cluster.nodes) > 2)
@@ -283,7 +278,7 @@ def test_record_is_private_and_has_a_markdown_version(total: TotalLossRecovery) 
     assert [file.stat().st_mode & 0o777 for file in (record, page)] == [0o600, 0o600]
     assert "| Status | recovered |" in page.read_text()
     assert all(step in page.read_text() for step in steps(total))
-    assert str(page) in total.finished.flat_output
+    assert str(page.with_suffix("")) in total.finished.flat_output
 
 
 @pytest.mark.both_products
@@ -314,6 +309,7 @@ def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> N
     ]
     sources = {
         "output": total.finished.output,
+        "output of check mode": total.checked.output,
         "ansible.log": total.log,
         "journal": total.journal,
         "files of Ansible": total.left_open,
@@ -346,7 +342,7 @@ def test_repeated_command_has_nothing_to_do(
     directory, kit = total.finished.directory, tmp_path / "kit"
     write_kit(str(kit), {"url": serving.cluster.addresses[0], "ca_cert": str(serving.cluster.ca_file)}, [store])
     variables = {"vault_recovery_nodes": serving.cluster.addresses, "vault_recovery_directory": str(directory)}
-    playbook = Playbook(variables, directory, env={**FORKED_MODULES, "PWD": str(kit)})
+    playbook = Playbook(variables, directory, env={"PWD": str(kit)})
     before = sorted(directory.iterdir())
     rerun = playbook.run("-e", f"@{kit}/recovery.yml", "custodes.security_dr.list_vault_snapshots")
     assert rerun.rc == 0, rerun.output
@@ -357,14 +353,10 @@ def test_repeated_command_has_nothing_to_do(
     assert serving.cluster.client(token=serving.root_token).read("kv1/later") is not None
 
 
-@pytest.mark.parametrize(("confirm", "check"), [("", ("--check",)), ("staging", ())])
-def test_does_not_replace_data_without_the_name_of_the_cluster(
-    serving: Origin, tmp_path: Path, confirm: str, check: tuple[str, ...]
-) -> None:
-    playbook = serving.playbook(tmp_path, login=serving.seed.recovery, vault_recovery_confirm=confirm)
-    playbook.env = FORKED_MODULES
-    finished = playbook.run(*check)
-    assert finished.rc == 2, finished.output
+@pytest.mark.parametrize(("confirm", "check"), [("", True), ("staging", False)])
+def test_does_not_replace_data_without_the_name_of_the_cluster(serving, tmp_path, confirm, check):
+    finished = Recovery.of(serving, tmp_path).run(check=check, confirm=confirm)
+    assert (finished.failed_step, finished.commands) == (Step.PLAN, ()), finished.output
     if confirm:
         assert "holds the data of the cluster 'prod' (vault_recovery_confirm is 'staging')" in finished.flat_output
     else:
@@ -393,21 +385,14 @@ def assert_replaced(origin: Origin, finished: Finished) -> None:
 
 
 def test_replaces_the_data_of_a_copy_even_if_it_advertises_the_origin_address(
-    lab: Lab, serving: Origin, tmp_path: Path, request: pytest.FixtureRequest
-) -> None:
+    lab, serving, tmp_path, request, monkeypatch
+):
     """A rehearsal copy has the source cluster's ID and tokens. A cloned configuration also gives it the api_addr."""
     cluster = lab.cluster("copy", nodes=1)
     request.addfinalizer(cluster.destroy)
-    playbook = serving.playbook(
-        tmp_path,
-        login=serving.seed.recovery,
-        vault_recovery_nodes=cluster.addresses,
-        # -e NAME=VALUE sets a string.
-        vault_recovery_origin_isolated="true",
-        **SKIP_REDUNDANCY_WAIT,
-    )
-    playbook.env = {**FORKED_MODULES, "VAULT_TOKEN": serving.root_token}
-    copied = playbook.run()
+    monkeypatch.setenv("VAULT_TOKEN", serving.root_token)
+    recovery = Recovery.of(serving, tmp_path, nodes=cluster.addresses, origin_isolated=True)
+    copied = recovery.run()
     assert copied.rc == 0, copied.output
     cluster.stop()
     cluster.configure(api_addr=serving.cluster.leader().address)
@@ -415,11 +400,10 @@ def test_replaces_the_data_of_a_copy_even_if_it_advertises_the_origin_address(
     client = cluster.wait_active().client(serving.root_token)
     client.write("kv1/later", written="only in the copy")
 
-    playbook.directory = tmp_path / "replace"
-    replaced = playbook.run(
-        vault_recovery_directory=str(playbook.directory),
-        vault_recovery_confirm=client.sys.read_health_status(method="GET")["cluster_name"],
-        vault_recovery_target_token=serving.root_token,
+    replaced = recovery.run(
+        directory=str(tmp_path / "replace"),
+        confirm=client.sys.read_health_status(method="GET")["cluster_name"],
+        target_token=serving.root_token,
     )
     assert_replaced(replace(serving, cluster=cluster), replaced)
     for node in serving.cluster.nodes:
@@ -430,18 +414,12 @@ def test_replaces_the_data_of_a_copy_even_if_it_advertises_the_origin_address(
 def test_generates_root_tokens_from_key_shares_without_a_login(serving: Origin, tmp_path: Path) -> None:
     """The safety snapshot needs a token for the target cluster. The canaries need a token for the restored cluster."""
     wrong_shares = [base64.b64encode(letter * 33).decode() for letter in (b"v", b"w")]
-    playbook = serving.playbook(
-        tmp_path,
-        vault_recovery_confirm="prod",
-        vault_recovery_target_key_shares=list(serving.keys[: serving.threshold]),
-        **SKIP_REDUNDANCY_WAIT,
-    )
-    playbook.env = FORKED_MODULES
-    failed = playbook.run("-vvv", vault_recovery_key_shares=wrong_shares)
+    recovery = Recovery.of(serving, tmp_path, auth={}, confirm="prod", target_key_shares=list(serving.keys))
+    failed = recovery.run(key_shares=wrong_shares)
     assert failed.rc == 2, failed.output
     assert "refused key share" in failed.flat_output
     assert [share for share in wrong_shares if share in failed.output] == []
-    finished = playbook.run()
+    finished = recovery.run()
     assert_replaced(serving, finished)
     secrets = finished.record["secrets"]
     assert [secret["readable"] for secret in secrets if secret["kind"] != "dynamic"] == [True] * 2 * len(

@@ -1,23 +1,24 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test that playbooks/recover-vault.yml never overwrites the newer data of a live cluster or duplicates the cluster."""
+"""Test that a recovery never overwrites the newer data of a live cluster or duplicates the cluster."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Step
 from lab import Lab
-from lab.playbook import FORKED_MODULES, Origin, Playbook, make_origin
+from lab.playbook import Origin, make_origin
 from lab.processes import wait_for
+from lab.recovery import Recovery
 from lab.vault import VaultCluster, VaultNode
 
 NEWER_SECRET = {"value": "written after the snapshot"}
-PLAN_TASK = "Show the recovery plan"
 
 
 @pytest.fixture(scope="module")
@@ -50,22 +51,15 @@ def shared_inventory(lab: Lab, origin: Origin, target: VaultCluster) -> Path:
     return file
 
 
-def recovery(origin: Origin, node: VaultNode, directory: Path, **variables: Any) -> Playbook:
-    """Return the recovery of one node, run by an operator who is logged in to the live cluster."""
-    playbook = origin.playbook(
-        directory,
-        login=origin.seed.recovery,
-        vault_recovery_nodes=[node.address],
-        vault_recovery_redundancy_timeout=0,
-        **variables,
-    )
-    playbook.env = {**FORKED_MODULES, "VAULT_TOKEN": origin.root_token}
-    return playbook
+@pytest.fixture
+def recovery(lab, origin, target, tmp_path, monkeypatch):
+    """Return the recovery of the target, run by an operator who is logged in to the live cluster."""
+    monkeypatch.setenv("VAULT_TOKEN", origin.root_token)
+    shared = replace(origin, inventory=shared_inventory(lab, origin, target))
+    return Recovery.of(shared, tmp_path, nodes=target.addresses)
 
 
-def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(
-    lab: Lab, origin: Origin, target: VaultCluster, tmp_path: Path
-) -> None:
+def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(origin, target, recovery):
     (node,) = target.nodes
     storage = json.loads(node.config_file.read_text())["storage"]
     storage["raft"]["retry_join"] = [
@@ -76,61 +70,46 @@ def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(
     target.start()
     assert node.health() == 501
 
-    playbook = recovery(origin, node, tmp_path)
-    playbook.inventory = shared_inventory(lab, origin, target)
-    run = playbook.start()
-    run.wait_for_task(PLAN_TASK)
-    run.pause()
-    # The network works again while the operator looks for key shares.
-    origin.cluster.start()
-    origin.cluster.wait_ready_all()
-    wait_for("the node has joined the live cluster", lambda: node.health() == 429)
-    run.resume()
-    failed = run.finish()
+    def heal_the_network():
+        origin.cluster.start()
+        origin.cluster.wait_ready_all()
+        wait_for("the node has joined the live cluster", lambda: node.health() == 429)
 
-    assert failed.rc == 2, failed.output
-    assert f"Cannot initialize {node.address}: the node was empty during the preflight" in failed.flat_output
-    assert "Nothing was restored, and no data was changed" in failed.flat_output
-    assert failed.record["status"] == "failed"
+    failed = recovery.run(before={Step.INITIALIZE: heal_the_network})
+    assert (failed.failed_step, failed.record["restore"]) == (Step.INITIALIZE, None), failed.output
     assert all(has_newer_secret(origin, member) for member in (*origin.cluster.nodes, node))
     assert not (failed.directory / "init.json").exists()
+    assert not Path(recovery.variables["target"]["vault_recovery_lock_path"]).exists()
 
 
-def test_snapshot_is_not_restored_while_its_origin_is_live(
-    lab: Lab, origin: Origin, target: VaultCluster, tmp_path: Path
-) -> None:
-    (node,) = target.nodes
+def test_snapshot_is_not_restored_while_its_origin_is_live(origin, target, recovery):
     target.start()
-    playbook = recovery(origin, node, tmp_path, vault_recovery_ca_cert=str(target.ca_file))
-    playbook.inventory = shared_inventory(lab, origin, target)
-    refused = playbook.run()
-    assert refused.rc == 2, refused.output
-    assert "The source cluster, which the snapshot was taken from, is still running" in refused.flat_output
+    refused = recovery.run()
+    assert refused.failed_step is Step.PLAN, refused.output
     # The check runs on the node's own host, because reachability matters from there.
-    assert all(f"{address} (queried from target)" in refused.flat_output for address in origin.cluster.addresses)
-    assert "queried from the controller" not in refused.flat_output
-    assert node.health() == 501
+    assert all(f"{address} (queried from target)" in refused.output for address in origin.cluster.addresses)
+    assert "queried from the controller" not in refused.output
+    assert target.nodes[0].health() == 501
 
     # If there is no inventory, the controller queries the source cluster's nodes. Check mode does the same.
-    playbook.inventory = None
-    refused = playbook.run("--check")
-    assert refused.rc == 2, refused.output
-    assert "(queried from the controller)" in refused.flat_output
+    refused = recovery.run(check=True, hosts=[], production=[])
+    assert refused.failed_step is Step.PLAN, refused.output
+    assert "(queried from the controller)" in refused.output
     assert all(has_newer_secret(origin, member) for member in origin.cluster.nodes)
 
 
-def test_origin_that_returns_after_the_preflight_stops_the_restore(
-    origin: Origin, target: VaultCluster, tmp_path: Path
-) -> None:
+@pytest.mark.vault
+def test_origin_that_returns_during_the_prompt_stops_the_restore(origin, target, recovery):
+    class Operator(dict):
+        def get(self, _prompt, _default):
+            origin.cluster.start()
+            origin.cluster.wait_ready_all()
+            return " ".join(origin.keys)
+
     target.start()
     origin.cluster.stop()
-    run = recovery(origin, target.nodes[0], tmp_path).start()
-    run.wait_for_task(PLAN_TASK)
-    run.pause()
-    origin.cluster.start()
-    origin.cluster.wait_ready_all()
-    run.resume()
-    failed = run.finish()
-    assert failed.rc == 2, failed.output
-    assert "which the snapshot was taken from, responds again at" in failed.record["problem"]
-    assert failed.record["restore"] is None
+    recovery.typed = Operator()
+    # Without a login, the recovery needs the key shares.
+    failed = recovery.run(key_shares=[], auth={}, generate_root_enabled=True)
+    assert failed.failed_step is Step.QUERY_ORIGIN, failed.output
+    assert target.nodes[0].health() == 501

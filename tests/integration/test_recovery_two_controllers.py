@@ -9,24 +9,28 @@ import json
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 from lab import archives
-from lab.playbook import FORKED_MODULES, Playbook
-
-PREFLIGHT_TASK = "Check every node and plan the recovery"
+from lab.playbook import Playbook
+from lab.processes import wait_for
 
 
 @pytest.fixture
 def inventory(tmp_path: Path) -> Iterator[Path]:
-    """Return an inventory of two hosts whose Vault accepts connections but never answers, so the preflight hangs."""
+    """Return an inventory of two hosts whose ports refuse connections."""
     with ExitStack() as stack:
-        listeners = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _node in range(2)]
+        listeners = [stack.enter_context(socket.socket()) for _node in range(2)]
+        for server in listeners:
+            server.bind(("127.0.0.1", 0))
         hosts = {
             f"vault-{number}": {
                 "vault_api_addr": f"https://127.0.0.1:{server.getsockname()[1]}",
+                "vault_recovery_stop_command": "false",
+                "vault_recovery_service": "",
                 "vault_recovery_lock_path": str(tmp_path / f"lock-{number}"),
             }
             for number, server in enumerate(listeners, start=1)
@@ -44,7 +48,7 @@ def inventory(tmp_path: Path) -> Iterator[Path]:
 def controller(name: str, inventory: Path, **variables: Any) -> Playbook:
     directory = inventory.parent / name
     extra_vars = {"vault_recovery_directory": str(directory), "vault_recovery_key_shares": ["a"], **variables}
-    return Playbook(extra_vars, directory, inventory, env={**FORKED_MODULES, "USER": name, "LOGNAME": name})
+    return Playbook(extra_vars, directory, inventory, env={"USER": name, "LOGNAME": name})
 
 
 def holders(inventory: Path) -> list[str]:
@@ -56,11 +60,10 @@ def test_refuses_a_recovery_from_another_controller(inventory: Path, tmp_path: P
     snapshot = tmp_path / "prod.snap"
     snapshot.write_bytes(archives.archive())
     alice = controller("alice", inventory, vault_recovery_snapshot=str(snapshot))
-    # This recovery fails in its first step, because the snapshot does not exist.
-    bob = controller("bob", inventory, vault_recovery_snapshot=str(tmp_path / "none.snap"))
+    bob = controller("bob", inventory, vault_recovery_snapshot=str(snapshot))
 
     first = alice.start()
-    first.wait_for_task(PREFLIGHT_TASK)
+    wait_for("both nodes are locked", lambda: len(list(tmp_path.glob("lock-*/*"))) == 2, 120)
     first.pause()
     assert holders(inventory) == ["alice", "alice"]
     for arguments in (["--check"], []):
@@ -71,18 +74,18 @@ def test_refuses_a_recovery_from_another_controller(inventory: Path, tmp_path: P
             in refused.flat_output
         )
         assert f"Its lock is {tmp_path}/lock-1 on vault-1, vault-2" in refused.flat_output
-        assert "Find the newest valid snapshot" not in refused.output
         assert holders(inventory) == ["alice", "alice"]
 
-    # A killed recovery can continue in the same directory.
+    # The same directory is locked, too, in any time zone.
+    refused_here = replace(alice, env={**alice.env, "TZ": "Asia/Tokyo"}).run()
+    assert (refused_here.rc, holders(inventory)) == (2, ["alice", "alice"])
+    assert f"process id {first.pid} " in refused_here.flat_output
     first.kill_all()
-    second = alice.start()
-    second.wait_for_task(PREFLIGHT_TASK)
-    second.kill_all()
 
     (identity,) = {file.name for file in tmp_path.glob("lock-*/*")}
-    assert f"set vault_recovery_force_unlock to the ID of its lock, {identity}." in refused.flat_output
+    assert identity in refused.flat_output
     forced = bob.run(vault_recovery_force_unlock=identity)
-    assert "none.snap" in forced.record["problem"]
-    # The recovery has changed nothing, so it has released its locks.
+    assert (forced.rc, forced.record["restore"]) == (2, None)
+    assert "connection refused" in forced.record["problem"]
+    # The plan is refused and the recovery has changed nothing, so it has released its locks.
     assert not list(tmp_path.glob("lock-*"))

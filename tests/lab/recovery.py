@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from unittest import mock
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_inspection import inspect_node
@@ -32,6 +32,31 @@ from .playbook import Finished, Origin
 
 class Killed(BaseException):
     """Simulates the end of the controller. Raise it in a hook."""
+
+
+@dataclass(frozen=True)
+class Outcome(Finished):
+    """The end of a run.
+
+    Attributes:
+        action: the planned action, or None if the run ended before it had a plan.
+        failed_step, code: the step that failed and the code of its error, or None.
+        commands: the operations that changed a node, as (name, host).
+    """
+
+    action: str | None = None
+    failed_step: Step | None = None
+    code: Code | None = None
+    commands: tuple[tuple[str, str], ...] = ()
+
+    def details(self, name):
+        """Return the values of a detail in the steps of the record."""
+        return [step["detail"][name] for step in self.record["steps"] if name in step["detail"]]
+
+
+def kill():
+    """End the run. This is a hook for `Recovery.run`."""
+    raise Killed
 
 
 @dataclass
@@ -73,16 +98,24 @@ class Recovery:
     def directory(self) -> Path:
         return Path(self.settings.directory)
 
+    def set_commands(self, **commands):
+        """Replace the stop or the start command on all hosts. Return the same recovery with its previous commands."""
+        previous = replace(self)
+        changes = {f"vault_recovery_{name}_command": command for name, command in commands.items()}
+        self.variables = {name: {**host, **changes} for name, host in self.variables.items()}
+        return previous
+
     @property
     def journal(self):
         return json.loads((self.directory / "journal.json").read_text())
 
-    def run(self, *, check=False, before=None, **overrides) -> Finished:
+    def run(self, *, check=False, before=None, **overrides) -> Outcome:
         """Run the recovery to its end. `before` maps a Step to a function that is called before the step's code.
 
         For a step on hosts, that is after the operations. If a function raises Killed, the status is -9.
         """
         settings, lines = replace(self.settings, **overrides), []
+        self._run, self._commands = {}, []
         steps = {step: _after(hook, procedure._STEPS[step]) for step, hook in (before or {}).items()}
         try:
             with mock.patch.dict(procedure._STEPS, steps):
@@ -90,26 +123,43 @@ class Recovery:
         except CustodesError as error:
             result = {"failed": True, "msg": str(error)}
         except Killed:
-            return Finished(-9, "\n".join(lines), Path(settings.directory))
+            return self._outcome(-9, "\n".join(lines), settings)
         for host in result.get("unlock", ()):
             lock = Path(self.variables[host]["vault_recovery_lock_path"])
             if (lock / result["lock_id"]).exists():
                 (lock / result["lock_id"]).unlink()
                 lock.rmdir()
         output = "\n".join([*lines, result.get("msg", "")])
-        return Finished(2 if result.get("failed") else 0, output, Path(settings.directory))
+        return self._outcome(2 if result.get("failed") else 0, output, settings)
+
+    def _outcome(self, status, output, settings):
+        failure = self._run.get("failure", {})
+        return Outcome(
+            status,
+            output,
+            Path(settings.directory),
+            self._run.get("plan", {}).get("action"),
+            Step.of(failure["step"]) if failure else None,
+            Code(failure["code"]) if failure.get("code") else None,
+            tuple(self._commands),
+        )
+
+    def _call(self, context, answers=()):
+        self._run = context.run
+        return procedure.advance(context, Step.FINISH.number, answers)
 
     def _advance(self, settings, terminal, check):
-        last = Step.FINISH.number
-        result = procedure.advance(procedure.start(settings, terminal, check), last)
+        result = self._call(procedure.start(settings, terminal, check))
         while not result["ended"]:
             request = result["request"]
             if request["task"] == "ask_key_shares":
                 settings = replace(settings, typed_key_shares=self.typed.get(request["task"], ""))
             if request["task"] == "ask_age_key":
                 settings = replace(settings, typed_age_identity=self.typed.get(request["task"], ""))
+            changes = [one for one in request["operations"] if one["name"] in ("stop", "start", "set_aside")]
+            self._commands += [(one["name"], one["host"]) for one in changes]
             answers = [{"item": one, **self.answer(one, terminal, check)} for one in request["operations"]]
-            result = procedure.advance(procedure.resume(settings, terminal, result), last, answers)
+            result = self._call(procedure.resume(settings, terminal, result), answers)
         return result
 
     def answer(self, operation, terminal, check):

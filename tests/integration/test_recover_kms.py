@@ -1,0 +1,30 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that a restore with a cloud KMS is forced only if the server refuses it otherwise. moto simulates the KMS."""
+
+from dataclasses import replace
+
+import pytest
+from lab import Lab
+from lab.playbook import make_origin
+from lab.recovery import Recovery
+
+pytestmark = pytest.mark.vault
+
+
+def test_restore_is_forced_only_if_the_kms_cannot_decrypt_the_checksums(lab, tmp_path, request):
+    origin = make_origin(lab, "kms", nodes=1, database=False)
+    request.addfinalizer(origin.cluster.destroy)
+    origin.cluster.wipe_and_start()
+    finished = Recovery.of(origin, tmp_path / "same").run()
+    assert (finished.rc, finished.details("forced")) == (0, [False]), finished.output
+    origin.cluster.destroy()
+
+    with Lab() as other_account:
+        cluster = other_account.cluster("other-account", nodes=1)
+        target = replace(origin, cluster=cluster, inventory=other_account.inventory(cluster))
+        failed = Recovery.of(target, tmp_path / "other", wait_timeout=3).run()
+        # This KMS cannot decrypt the restored keys either.
+        assert (failed.rc, cluster.nodes[0].health()) == (2, 503), failed.output
+        assert True in failed.details("forced"), failed.output

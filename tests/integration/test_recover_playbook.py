@@ -1,0 +1,113 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the parts of playbooks/recover-vault.yml that depend on Ansible: prompts, connections and skipped tasks."""
+
+import json
+import os
+from dataclasses import replace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from integration.test_store_contract import IDENTITY, RECIPIENTS, put
+from lab.playbook import ROOT, Run, ansible_playbook, make_origin
+from lab.processes import free_port, spawn, wait_for
+
+
+@pytest.fixture(scope="module")
+def origin(lab):
+    origin = make_origin(lab, "playbook", nodes=1, database=False)
+    origin.cluster.wipe_and_start()
+    yield origin
+    origin.cluster.destroy()
+
+
+def is_untouched(origin):
+    (node,) = origin.cluster.nodes
+    return node.health() == 501 and not node.config_file.with_name("recovery.lock").exists()
+
+
+@pytest.mark.parametrize("fault", ["unreachable", "no unit"])
+def test_stop_command_that_cannot_work_is_found_before_a_change(origin, tmp_path, fault):
+    """A script simulates systemctl on a host without the unit."""
+    (systemctl := tmp_path / "systemctl").write_text(
+        f'#!/bin/sh\necho "$1" >>{tmp_path}/calls; echo LoadState=not-found\n'
+    )
+    systemctl.chmod(0o700)
+    groups = json.loads(origin.inventory.read_text())
+    hosts = groups["vault"]["hosts"]
+    hosts["vault-1"]["vault_recovery_stop_command"] = "systemctl stop vault"
+    if fault == "unreachable":
+        hosts["vault-1"].update(ansible_connection="ssh", ansible_host="127.0.0.1", ansible_port=free_port())
+    # A node that is left out joins later, which requires a restart on every product.
+    hosts["later"] = {"vault_api_addr": f"https://127.0.0.1:{free_port()}"}
+    (inventory := tmp_path / "inventory.json").write_text(json.dumps(groups))
+    playbook = origin.playbook(tmp_path, login=origin.seed.recovery, vault_recovery_nodes=origin.cluster.addresses)
+    path = f"{tmp_path}:{playbook.environment['PATH']}"
+
+    refused = replace(playbook, inventory=inventory, env={"PATH": path}).run("-vvv")
+
+    assert refused.rc == 2, refused.output
+    assert "vault_recovery_stop_command" in refused.record["problem"]
+    assert is_untouched(origin)
+    assert origin.seed.recovery.secret_id not in refused.output
+    if fault == "no unit":
+        assert (tmp_path / "calls").read_text().split() == ["show"]
+
+
+def test_skipped_steps_do_not_report_a_recovery(origin, tmp_path):
+    playbook = origin.playbook(tmp_path, login=origin.seed.recovery)
+    skipped = playbook.run("--start-at-task", "Step 7*")
+    assert skipped.rc == 2, skipped.output
+    assert "--start-at-task" in skipped.flat_output
+    assert is_untouched(origin)
+    assert not playbook.directory.exists()
+
+
+def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
+    origin = make_origin(lab, "prompts", nodes=1, awskms=False, database=False)
+    request.addfinalizer(origin.cluster.destroy)
+    origin.cluster.wipe_and_start()
+    (tmp_path / "store").mkdir(mode=0o700)
+    options = {"type": "filesystem", "path": str(tmp_path / "store"), **RECIPIENTS}
+    put(open_store(options), origin.snapshot.read_bytes(), origin.snapshot.name)
+    manifest = json.loads(origin.snapshot.with_suffix(".snap.json").read_text())
+    open_store(options).write_manifest(origin.snapshot.name, manifest)
+    playbook = origin.playbook(
+        tmp_path,
+        login=origin.seed.recovery,
+        vault_recovery_snapshot="latest",
+        vault_recovery_store=options,
+        vault_recovery_key_shares=[],
+    )
+    (variables := tmp_path / "variables.json").write_text(json.dumps(playbook.variables))
+    keyboard, terminal = os.openpty()
+    request.addfinalizer(lambda: [os.close(keyboard), os.close(terminal)])
+    # The first terminal that a new session opens becomes its controlling terminal.
+    command = ["sh", "-c", f'exec "$@" <>{os.ttyname(terminal)}', "sh", *ansible_playbook(), "-vvv"]
+    command += ["-i", str(origin.inventory), "-e", f"@{variables}", playbook.name]
+    with (log_file := tmp_path / "output").open("wb") as log:
+        process = spawn(command, log, env={**playbook.environment, "TERM": "xterm"}, cwd=ROOT)
+    request.addfinalizer(process.kill)
+    run = Run(process, log_file, playbook.directory)
+
+    def answer(prompt, text):
+        def is_answered():
+            _before, is_asked, after = run.output.partition(prompt)
+            if "TASK [" in after or "PLAY RECAP" in run.output:
+                return True
+            if is_asked:
+                # Ansible discards the input that arrives just after the prompt.
+                os.write(keyboard, f"{text}\r".encode())
+            return False
+
+        wait_for(prompt, is_answered, 120)
+
+    answer("Enter the private age key", IDENTITY)
+    answer("Enter the key shares", " ".join(origin.keys))
+    finished = run.finish()
+
+    assert finished.rc == 0, finished.output
+    assert origin.cluster.client(token=origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value
+    texts = finished.output + "".join(file.read_text() for file in playbook.directory.glob("recovery-*"))
+    assert not [secret for secret in (str(IDENTITY), *origin.keys) if secret in texts]

@@ -1,0 +1,48 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Finish a recovery that an earlier release has left, on real servers.
+
+Each journal is a sample of tests/released, with the addresses, the IDs and the snapshot of the lab's cluster. As in
+those releases, the first run restores on all nodes.
+"""
+
+import json
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Step
+from lab.playbook import ROOT, make_origin
+from lab.recovery import Recovery, kill
+
+
+@pytest.fixture(scope="module")
+def origin(lab):
+    origin = make_origin(lab, "released", nodes=2, database=False)
+    yield origin
+    origin.cluster.destroy()
+
+
+@pytest.mark.parametrize(
+    ("commit", "steps", "is_restored"),
+    [("fec4a4d", 3, False), ("38bdca7f", 5, False), ("fec4a4d", 4, True), ("eaeefc41", 6, True)],
+    ids=["temporary cluster", "restore begun", "restore begun and applied", "restore done"],
+)
+def test_journal_in_format_1_resumes_to_the_end(origin, tmp_path, commit, steps, is_restored):
+    origin.cluster.wipe_and_start()
+    first = Recovery.of(origin, tmp_path, hosts=False)
+    assert first.run(before={Step.JOIN if is_restored else Step.RESTORE: kill}).rc == -9
+    sample = json.loads((ROOT / f"tests/released/{commit}/recovery_journal/{steps}.json").read_text())
+    actual = {**first.journal, "snapshot": first.journal["chosen"]}
+    names = ("nodes", "started_at", "last_at", "chosen", "snapshot", "temporary_cluster_id", "restored_cluster_id")
+    journal = {**sample, **{name: actual[name] for name in names if sample.get(name)}}
+    assert journal["format"] == 1
+    (first.directory / "journal.json").write_text(json.dumps(journal))
+
+    finished = Recovery.of(origin, tmp_path).run()
+
+    assert (finished.rc, finished.action) == (0, "verify" if is_restored else "continue"), finished.output
+    earlier = [step["name"] for step in finished.record["steps"] if step["run"] == 1]
+    assert earlier == [step["name"] for step in sample["steps"]]
+    assert not (finished.directory / "init.json").exists()
+    for node in origin.cluster.nodes:
+        assert node.client(origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value
