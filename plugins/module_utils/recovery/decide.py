@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from ..vault.cluster_name import is_generated
 from .journal import may_have_changed_nodes
@@ -55,6 +55,9 @@ def _preflight(state: State, cluster: Cluster) -> Iterator[Step]:
         yield Step.START_DOWN
     if run["step"] == Step.START_DOWN.code:
         yield Step.INSPECT_AGAIN
+    # The plan needs the answers of the first node, and such a node gives none.
+    if run.get("half_initialized") and _can_set_aside(state, state["nodes"][:1]) and not run["check_mode"]:
+        yield Step.SET_ASIDE_FIRST
     yield Step.PLAN
     if run["plan"]["action"] == NOTHING:
         return
@@ -94,12 +97,33 @@ def stopped_nodes(state: State, cluster: Cluster) -> list[str]:
 
 
 def nodes_to_start(state: State, cluster: Cluster) -> list[str]:
-    """Return the nodes of an interrupted recovery that have crashed, or that a killed run left stopped."""
+    """Return the nodes of an interrupted recovery that have crashed, or that a killed run left stopped.
+
+    Until the recovery changes a node, a node that it has never seen empty may have been stopped to protect its data.
+    """
     run = state["run"]
-    if run["check_mode"] or not may_have_changed_nodes(state):
+    if run["check_mode"]:
         return []
-    down = [url for url, node in cluster.items() if not node.up and url not in stopped_nodes(state, cluster)]
+    own = [url for url in cluster if may_have_changed_nodes(state) or url in state.get("seen_empty", ())]
+    down = [url for url in own if not cluster[url].up and url not in stopped_nodes(state, cluster)]
     return [url for url in down if not run["reports"][run["hosts"][url]].get("stop_problem")]
+
+
+def may_be_hung(state: State, url: str) -> bool:
+    """Return whether a node that does not respond is stopped before it is started.
+
+    If the restored node dies while two nodes join it, they block each other. They have no data of their own.
+    """
+    return bool(state.get("one_node")) and state.get("restore") == "done" and url != state["nodes"][0]
+
+
+def can_rejoin(state: State, urls: Sequence[str]) -> bool:
+    """Return whether these nodes were empty until this recovery let them join, and the playbook can empty them."""
+    return bool(state.get("one_node")) and state["nodes"][0] not in urls and _can_set_aside(state, urls)
+
+
+def _can_set_aside(state: State, urls: Sequence[str]) -> bool:
+    return state["run"]["controls"] and set(urls) <= set(state.get("data_directories", ()))
 
 
 def nodes_to_stop(state: State, cluster: Cluster) -> list[str]:

@@ -22,7 +22,7 @@ from ..snapshot.passport import get_passport
 from ..vault.client import VaultClient
 from ..vault.cluster import read_settled_cluster
 from ..vault.generate_root import is_allowed
-from ..vault.health import NodeHealth
+from ..vault.health import CANNOT_DECRYPT, NodeHealth
 from ..vault.operator import is_token_valid, unseal
 from ..vault.products import name_product
 from .formats import read_record
@@ -72,7 +72,8 @@ def plan_recovery(
     root_token = _read_root_token(init_file) if owns_keys else None
     if root_token and restore == "begun" and writes:
         _try_temporary_keys(clients[0], init_file)
-    nodes = _wait_for_leader(clients, settle_timeout if root_token or restore else 0.0, sleep, monotonic)
+    lost_shares = journal.data.get("init_shares") if journal and not root_token else None
+    nodes = _wait_for_leader(clients, settle_timeout if root_token or restore or lost_shares else 0.0, sleep, monotonic)
     temporary_token_valid = None
     leader = next((client for client, node in zip(clients, nodes) if node.http_status == 200), None)
     if root_token and leader is not None:
@@ -87,7 +88,7 @@ def plan_recovery(
         temporary_token_valid=temporary_token_valid,
         has_init_file=root_token is not None,
         init_file_empty=owns_keys and root_token is None and init_file.exists(),
-        keys_lost=bool(journal and owns_keys and not root_token and not journal.data.get("temporary_cluster_id")),
+        lost_shares=lost_shares,
         restore=restore,
         restore_keeps_keys=bool(journal and journal.data.get("restore_keeps_keys")),
         temporary_cluster_id=journal.data.get("temporary_cluster_id") if journal else None,
@@ -171,14 +172,23 @@ def _wait_for_leader(
     sleep: Callable[[float], None],
     monotonic: Callable[[], float],
 ) -> list[NodeHealth]:
-    """Return the health of the nodes, after the unsealed nodes have a leader or the timeout has expired."""
+    """Return the health of the nodes, after they have settled or the timeout has expired.
+
+    A started node needs time to unseal and to elect a leader. OpenBao fails sys/health while it loads a snapshot.
+    """
     deadline = monotonic() + timeout
     while True:
         nodes = read_settled_cluster(clients).check_config().nodes
         unsealed = [node for node in nodes if node.initialized and not node.sealed]
-        if not unsealed or any(node.http_status == 200 for node in unsealed) or monotonic() >= deadline:
+        has_leader = not unsealed or any(node.http_status == 200 for node in unsealed)
+        if (has_leader and not any(map(_is_loading, nodes))) or monotonic() >= deadline:
             return nodes
         sleep(0.5)
+
+
+def _is_loading(node: NodeHealth) -> bool:
+    is_unsealing = node.initialized and node.sealed and (node.seal or {}).get("recovery_seal")
+    return bool(is_unsealing) or node.http_status == CANNOT_DECRYPT
 
 
 def archive_keys(init_file: Path) -> None:

@@ -53,7 +53,7 @@ class PlanInputs:
             None if no node could check it.
         has_init_file: whether the temporary cluster's keys are in the recovery directory.
         init_file_empty: whether the file for these keys exists but is empty, because a run was killed.
-        keys_lost: a previous run asked the first node to initialize, but saved no keys.
+        lost_shares: number of key shares in a request that initialized the first node, if no run saved its answer.
         restore: state of a previous run's restore: ``begun``, ``done`` or None.
         restore_keeps_keys: whether the snapshot of that restore has the same keys as the cluster that it replaces.
         temporary_cluster_id: ID of the cluster that a previous run initialized, or None if not recorded.
@@ -80,7 +80,7 @@ class PlanInputs:
     temporary_token_valid: bool | None = None
     has_init_file: bool = False
     init_file_empty: bool = False
-    keys_lost: bool = False
+    lost_shares: int | None = None
     restore: str | None = None
     restore_keeps_keys: bool = False
     temporary_cluster_id: str | None = None
@@ -279,22 +279,51 @@ def _list_steps(inputs: PlanInputs, action: str, set_aside: list[str], standby_r
 def _find_own_data(inputs: PlanInputs) -> list[str]:
     """Return the nodes whose data this recovery has created, if the recovery cannot continue with that data."""
     nodes = [node for node in inputs.nodes if node["initialized"]]
-    ids, origin = _get_cluster_ids(nodes), (inputs.snapshot.get("manifest") or {}).get("cluster_id")
-    if inputs.keys_lost and not inputs.restore:
-        # The nodes were empty when the request was sent. One that has joined another cluster since then would follow a
-        # leader that is not listed, and one that clients have used would have more than the first entries in its log.
-        follows_another = any(node["leader_address"] for node in nodes) and not _find_leader(nodes)
-        is_used = any((node["raft_committed_index"] or 0) > _INITIAL_ENTRIES for node in nodes)
-        is_own = len(ids) <= 1 and origin not in ids and not follows_another and not is_used
-    else:
-        # The leader died with the restored data, and the other nodes went on with the temporary cluster. Clients can
-        # have written only to a leader that has the restored data.
-        restored = ids - {inputs.temporary_cluster_id}
-        is_split = (
-            inputs.restore == "begun" and len(ids) == 2 and len(restored) == 1 and restored <= {origin or min(restored)}
-        )
-        is_own = is_split and not any(node["http_status"] == 200 and node["cluster_id"] in restored for node in nodes)
-    return [node["url"] for node in nodes] if is_own else []
+    if inputs.lost_shares and not inputs.restore:
+        # A node that died during the request reports that it is empty, but refuses another initialization.
+        own = [inputs.nodes[0], *(node for node in inputs.nodes[1:] if node["initialized"])]
+        return [node["url"] for node in own] if _has_lost_cluster(inputs, nodes) else []
+    is_proven = _is_split(inputs, nodes) and _get_origin_id(inputs)
+    return [node["url"] for node in nodes] if is_proven else []
+
+
+def _get_origin_id(inputs: PlanInputs) -> str | None:
+    return (inputs.snapshot.get("manifest") or {}).get("cluster_id")
+
+
+def _has_lost_cluster(inputs: PlanInputs, nodes: Sequence[NodeState]) -> bool:
+    """Return whether the initialized nodes have only the cluster whose keys and root token nobody has received."""
+    ids, leader = _get_cluster_ids(nodes), _find_leader(nodes)
+    # The other nodes can have joined only a first node that was unsealed.
+    if nodes and (not inputs.nodes[0]["initialized"] or (len(nodes) > 1 and not leader)):
+        return False
+    return len(ids) <= 1 and _get_origin_id(inputs) not in ids and all(_is_unused(inputs, one, leader) for one in nodes)
+
+
+def _is_unused(inputs: PlanInputs, node: NodeState, leader: str | None) -> bool:
+    seal = node["seal"] or {}
+    # A node that died during the request may have no key shares at all.
+    if not seal or (seal.get("shares") or 0, seal.get("threshold") or 0) not in ((0, 0), (inputs.lost_shares,) * 2):
+        return False
+    if node["sealed"]:
+        return node["url"] == inputs.nodes[0]["url"]
+    # Somebody has the key shares of an unsealed Shamir node. Without a listed leader, the node is in another cluster.
+    return seal.get("type") != "shamir" and bool(leader) and 0 < (node["raft_committed_index"] or 0) <= _INITIAL_ENTRIES
+
+
+def _is_split(inputs: PlanInputs, nodes: Sequence[NodeState]) -> bool:
+    """Return whether the leader died with the restored data, and the other nodes went on with the temporary cluster.
+
+    Their leader still accepts the temporary root token, so a majority has never had the snapshot. Therefore the node
+    with the restored data has never committed a write, and only this recovery has a token for the other nodes.
+    """
+    temporary = [node for node in nodes if node["cluster_id"] == inputs.temporary_cluster_id]
+    others = [node for node in nodes if node not in temporary]
+    if inputs.restore != "begun" or not inputs.temporary_token_valid or len(others) != 1 or not others[0]["cluster_id"]:
+        return False
+    leaders = {node["leader_address"] for node in temporary}
+    is_alone = others[0]["http_status"] != 200 and others[0]["leader_address"] in {None, others[0]["url"], *leaders}
+    return is_alone and bool(_find_leader(temporary)) and _get_origin_id(inputs) in (None, others[0]["cluster_id"])
 
 
 def _is_recovered(inputs: PlanInputs) -> bool:
@@ -322,7 +351,7 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[NodeState], has_own_data:
     initialized = [node for node in nodes if node["initialized"]]
     if not initialized:
         return INITIALIZE, None
-    if has_own_data and inputs.restore:
+    if _is_split(inputs, initialized):
         return None, (
             "The leader stopped during the restore. It has the restored data, but the other nodes still have the "
             "temporary cluster. The playbook cannot empty these nodes. Stop Vault on every node, move each node's data "

@@ -34,6 +34,7 @@ class Step(Enum):
     LOCK = 2, "lock"
     START_DOWN = 2, "start_down"
     INSPECT_AGAIN = 2, "inspect_again"
+    SET_ASIDE_FIRST = 2, "set_aside_first"
     PLAN = 2, "plan"
     ASK_KEY_SHARES = 2, "ask_key_shares"
     QUERY_ORIGIN = 2, "query_origin"
@@ -96,6 +97,8 @@ class Restart(Enum):
 
     ONE_NODE = "the other nodes join the restored node"
     """Without the restart, the node keeps the temporary cluster's Raft keys, and rejects nodes that join."""
+    HALF_JOINED = "a node was interrupted while it joined"
+    """Only that node restarts, as an empty node."""
     LATE_JOINER = "a node that was left out joins later"
     MISSED_KEYS = "a node missed the key change"
     STALE_NODE = "a node serves outdated data"
@@ -163,6 +166,8 @@ class Run(TypedDict, total=False):
         locks: results of `node_lock.lock_node` or `pods.lock_pods`, each with its host or pod in ``item``.
         controls: whether the playbook can stop and start every node on its own.
         root_accessor: accessor of the generated root token that has sent the snapshot to a live cluster.
+        half_initialized: the log of the first node shows that its initialization was interrupted.
+        rejoin: nodes for the repair HALF_JOINED.
         repair: name of the `Restart` that a node needs, as found after the restore.
         nodes: the nodes that the next steps use, if not all.
         raft_data, quorum: input and result of `quorum.check.check_quorum`.
@@ -188,12 +193,14 @@ class Run(TypedDict, total=False):
     locks: list[dict[str, Any]]
     logs: list[dict[str, Any]]
     controls: bool
+    half_initialized: bool
     asks_age_key: bool
     asks_key_shares: bool
     plan: RunPlan
     safety_key_generation: str | None
     root_accessor: str
     repair: str | None
+    rejoin: list[str]
     marker_problem: str
     canary_code: str | None
     nodes: list[str]
@@ -210,8 +217,11 @@ class State(TypedDict, total=False):
 
     Attributes:
         chosen, snapshot: the snapshot of this run, and the snapshot that was sent to the cluster.
+        data_directories: the last data directory that a node's host has reported. A node that is down reports none.
+        seen_empty: nodes that a run of this recovery has found running and empty.
         stopped: empty nodes that this recovery has stopped, or is about to stop.
         initializing: this recovery has sent, or is about to send, the request that initializes the first node.
+        init_shares: number of key shares and threshold in that request. None once the initialization has succeeded.
         restore: ``begun``, ``done`` or None.
         one_node: the restore ran while the other nodes were stopped.
         restarted: every node has restarted since the restore.
@@ -228,8 +238,11 @@ class State(TypedDict, total=False):
     server_versions: list[str]
     risks: list[dict[str, Any]] | None
     node_problems: list[str]
+    data_directories: dict[str, str]
+    seen_empty: list[str]
     stopped: list[str]
     initializing: bool | None
+    init_shares: int | None
     temporary_cluster_id: str | None
     temporary_cluster_name: str | None
     safety_snapshot: str
@@ -253,6 +266,7 @@ class State(TypedDict, total=False):
 
 NEW_NODES: State = {
     "initializing": None,
+    "init_shares": None,
     "temporary_cluster_id": None,
     "temporary_cluster_name": None,
     "snapshot": None,

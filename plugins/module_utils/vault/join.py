@@ -19,6 +19,19 @@ from .operator import is_initialized, unseal, wait_initialized
 
 RETRY_JOIN_SECONDS = 15.0
 """Seconds that a node has to join through its own retry_join, which tries every two seconds."""
+_HAS_RAFT_STATE = "cluster already has state"
+"""Part of the server's answer if a node has a Raft configuration, but has never received data."""
+
+
+class HalfJoinedError(VaultError):
+    """The nodes in `urls` were interrupted while they joined. They have no data, and can never join again."""
+
+    def __init__(self, urls: Sequence[str]) -> None:
+        super().__init__(
+            f"Cannot join {', '.join(urls)}: the server reports '{_HAS_RAFT_STATE}', because an earlier attempt was "
+            "interrupted before the node received data. Stop Vault there, move its data aside, and start Vault."
+        )
+        self.urls = list(urls)
 
 
 def join_empty_nodes(
@@ -35,16 +48,23 @@ def join_empty_nodes(
 
     Returns:
         One sentence for each failed request. That node may still join through retry_join.
+
+    Raises:
+        HalfJoinedError: a node cannot join until it is emptied.
     """
     deadline = monotonic() + min(RETRY_JOIN_SECONDS, timeout / 2)
     while (nodes := [node for node in nodes if _is_empty(node)]) and monotonic() < deadline:
         sleep(0.1)
-    problems = []
+    problems, half_joined = [], []
     for node in nodes:
         try:
             node.request("POST", "sys/storage/raft/join", json=_describe_leader(leader))
         except (VaultError, OSError) as error:
             problems.append(f"Cannot join {node.connection.url} through the API: {str(error).rstrip('.')}.")
+            if _HAS_RAFT_STATE in str(error) and _is_empty(node):
+                half_joined.append(node.connection.url)
+    if half_joined:
+        raise HalfJoinedError(half_joined)
     return problems
 
 
@@ -61,7 +81,13 @@ def join_and_unseal(
     for problem in join_empty_nodes(client.for_node(leader_url), [client], timeout) if leader_url else ():
         warn(problem)
     wait_initialized(client, timeout)
-    return unseal(client, key_shares, migrate, reset)
+    try:
+        return unseal(client, key_shares, migrate, reset)
+    except VaultError as error:
+        # With a Shamir seal, the last key share completes the join.
+        if _HAS_RAFT_STATE in str(error):
+            raise HalfJoinedError([client.connection.url]) from error
+        raise
 
 
 def _is_empty(node: VaultClient) -> bool:

@@ -21,7 +21,12 @@ from ..base.errors import ConfigError
 from ..base.redaction import HIDDEN, Redactor, describe_command, hide_in_file
 from ..base.untrusted import load_json, sanitize
 
+HALF_INITIALIZED = (
+    "The initialization was interrupted, so the server cannot use its data. Stop Vault on that node, move its data "
+    "aside, and start Vault."
+)
 _CAUSES = (
+    ("barrier reports initialized but no seal configuration found", "no seal configuration", HALF_INITIALIZED),
     (
         "failed to setup audit table",
         "failed to create audit entry|sanity check failed|syslog",
@@ -118,6 +123,9 @@ def _parse_records(log: str) -> list[str]:
                 records.append(
                     f"[{str(item['@level']).upper()}] {item['@module']}: {item['@message']} {item.get('error', '')}"
                 )
+        elif line.startswith("Failed to initiate raft retry join"):
+            # The server prints this line without a level, and exits.
+            records.append(f"[ERROR] core: {line}")
         elif match := _RECORD.search(line):
             records.append(match[0])
     return records

@@ -5,7 +5,9 @@
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.decide import (
+    can_rejoin,
     decide,
+    may_be_hung,
     nodes_to_start,
     nodes_to_stop,
     restart_reason,
@@ -108,6 +110,7 @@ def test_only_verified_empty_nodes_are_stopped(changes, others, expected):
         ({}, []),
         ({"initializing": True}, ["a", "b"]),
         ({"stopped": ["b"]}, ["a"]),
+        ({"seen_empty": ["b", "c"]}, ["b"]),
         ({"initializing": True, "reports": {"a": {"stop_problem": "no root"}, "b": {}}}, ["b"]),
     ],
 )
@@ -135,3 +138,19 @@ def test_only_an_interrupted_recovery_starts_nodes(changes, expected):
 )
 def test_reason_for_a_restart(changes, expected):
     assert restart_reason(make_state(changes)) is expected
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [({}, True), (NO_HOSTS, False), ({"check_mode": True}, False), ({"data_directories": {}}, False)],
+)
+def test_a_half_initialized_node_is_emptied_before_the_plan(changes, expected):
+    state = make_state({"data_directories": {"a": "/data"}, **changes})
+    state["run"]["half_initialized"] = True
+    assert ("set_aside_first plan" in walk(state, dict.fromkeys("abc", EMPTY))) is expected
+
+
+@pytest.mark.parametrize(("url", "one_node", "expected"), [("b", True, True), ("a", True, False), ("b", False, False)])
+def test_only_a_node_that_joins_the_restored_node_is_stopped_or_emptied(url, one_node, expected):
+    state = make_state({"one_node": one_node, "restore": "done", "data_directories": dict.fromkeys("abc", "/data")})
+    assert (may_be_hung(state, url), can_rejoin(state, [url])) == (expected, expected)

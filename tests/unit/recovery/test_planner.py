@@ -248,3 +248,14 @@ class TestRefusal:
         with pytest.raises(FileError, match=f"{name} is damaged"):
             run()
         assert vault.seen == []
+
+
+@pytest.mark.parametrize("status", [500, 503])
+def test_waits_for_a_node_that_loads_the_snapshot_or_unseals_itself(vault, run, clock, tmp_path, status):
+    write_keys(tmp_path)
+    write_journal(tmp_path, restore="begun")
+    node(vault, URL, status, type="awskms", recovery_seal=True)
+    node(vault, OTHER, 501, type="awskms", recovery_seal=True)
+    vault.on("GET", "auth/token/lookup-self", {})
+    clock.sleep = lambda _seconds: node(vault, URL, 200, type="awskms", recovery_seal=True)
+    assert run()["action"] == "continue"

@@ -461,3 +461,80 @@ def test_node_without_a_seal_status_stops_the_recovery() -> None:
 def test_removed_node_points_to_the_source_cluster_only_after_a_restore(restore):
     problems = decide([fresh_node(), fresh_node(OTHER, removed_from_cluster=True)], restore=restore).problems
     assert any("source cluster" in problem for problem in problems) == bool(restore)
+
+
+def member(url, status=200, cluster_id="temporary", leader=URL, index=40, **seal):
+    """Return an unsealed node of a cluster that has one recovery key share."""
+    facts = {"initialized": True, "sealed": False, "cluster_name": "prod", "raft_committed_index": index}
+    seal = {**SEAL, "shares": 1, "threshold": 1, **seal}
+    return node(url, http_status=status, cluster_id=cluster_id, leader_address=leader, seal=seal, **facts)
+
+
+def sealed_member(url=URL, **seal):
+    return {**sealed_node(url), "seal": {**SEAL, "shares": 1, "threshold": 1, **seal}}
+
+
+HOSTS = {**SNAPSHOT_OF_ID_2, "controls": True, "movable": {URL, OTHER, THIRD}}
+LOST_KEYS = {**HOSTS, "lost_shares": 1, "init_file_empty": True}
+SPLIT = {**HOSTS, **KEYS, **STARTED, "temporary_cluster_id": "temporary", "temporary_token_valid": True}
+MAJORITY = [member(OTHER, leader=OTHER), member(THIRD, 429, leader=OTHER)]
+DIED = member(URL, 429, "id-2", leader=None)
+
+
+@pytest.mark.parametrize(
+    ("nodes", "facts", "urls"),
+    [
+        pytest.param([member(URL)], LOST_KEYS, [URL], id="the keys were not saved"),
+        pytest.param([member(URL), member(OTHER, 429), fresh_node(THIRD)], LOST_KEYS, [URL, OTHER], id="one joined"),
+        pytest.param([sealed_member()], LOST_KEYS, [URL], id="never unsealed"),
+        pytest.param([member(URL, shares=0, threshold=0)], LOST_KEYS, [URL], id="died before it made key shares"),
+        pytest.param([fresh_node(), fresh_node(OTHER)], LOST_KEYS, [URL], id="died with only a Raft configuration"),
+        pytest.param([DIED, *MAJORITY], SPLIT, [URL, OTHER, THIRD], id="the leader died during the restore"),
+    ],
+)
+def test_data_that_only_this_recovery_has_written_is_set_aside(nodes, facts, urls):
+    decision = decide(nodes, **facts)
+    assert (decision.action, decision.set_aside, decision.problems) == (INITIALIZE, urls, [])
+    assert decide(nodes, **{**facts, "movable": {OTHER, THIRD}}).set_aside == []
+
+
+@pytest.mark.parametrize(
+    ("nodes", "facts"),
+    [
+        pytest.param([member(URL)], {**LOST_KEYS, "lost_shares": None}, id="the journal has no request"),
+        pytest.param([member(URL, index=5000)], LOST_KEYS, id="clients have written"),
+        pytest.param([member(URL, index=None)], LOST_KEYS, id="no index"),
+        pytest.param([member(URL, shares=5, threshold=3)], LOST_KEYS, id="initialized by an operator"),
+        pytest.param([sealed_member(shares=5, threshold=3)], LOST_KEYS, id="sealed, with other key shares"),
+        pytest.param([{**sealed_node(), "seal": None}], LOST_KEYS, id="no seal status"),
+        pytest.param([member(URL, type="shamir")], {**LOST_KEYS, "snapshot": {}}, id="somebody has unsealed it"),
+        pytest.param([sealed_member(), sealed_member(OTHER)], LOST_KEYS, id="a sealed cluster"),
+        pytest.param([member(URL), sealed_member(OTHER)], LOST_KEYS, id="another node is sealed"),
+        pytest.param([fresh_node(), member(OTHER, leader=OTHER)], LOST_KEYS, id="another node was initialized"),
+        pytest.param([member(URL, 429, leader="https://other:8200")], LOST_KEYS, id="follows another leader"),
+        pytest.param([member(URL, 429, leader=None)], LOST_KEYS, id="has no leader"),
+        pytest.param([member(URL, cluster_id="id-2")], LOST_KEYS, id="the source cluster"),
+        pytest.param([member(URL), member(OTHER, 429, "id-3")], LOST_KEYS, id="two clusters"),
+        pytest.param([DIED, *MAJORITY], {**SPLIT, "temporary_token_valid": False}, id="the majority was restored"),
+        pytest.param([DIED, *MAJORITY], {**SPLIT, "restore": "done"}, id="the restore had finished"),
+        pytest.param([DIED, *MAJORITY], {**SPLIT, "snapshot": SNAPSHOT}, id="no manifest identifies the data"),
+        pytest.param(
+            [DIED, member(OTHER, 429, leader=None), member(THIRD, 429, leader=None)],
+            {**SPLIT, "temporary_token_valid": None},
+            id="the others may only have missed the keys",
+        ),
+        pytest.param([member(URL, 200, "id-2"), *MAJORITY], SPLIT, id="the restored node accepts writes"),
+        pytest.param([member(URL, 429, "id-2", "https://source:8200"), *MAJORITY], SPLIT, id="standby of the source"),
+        pytest.param([member(URL, 429, "id-3", None), *MAJORITY], SPLIT, id="node of another cluster"),
+        pytest.param([sealed_member(), *MAJORITY], SPLIT, id="sealed node"),
+        pytest.param([DIED, MAJORITY[0], member(THIRD, 429, "id-2", None)], SPLIT, id="two nodes were restored"),
+    ],
+)
+def test_data_that_may_have_another_source_is_never_set_aside(nodes, facts):
+    assert decide(nodes, **facts).set_aside == []
+
+
+@pytest.mark.parametrize("facts", [{"movable": ()}, {"snapshot": SNAPSHOT}])
+def test_a_leader_that_died_during_the_restore_is_named_if_its_data_cannot_be_set_aside(facts):
+    (problem,) = decide([DIED, *MAJORITY], **{**SPLIT, **facts}).problems
+    assert "during the restore" in problem

@@ -18,9 +18,11 @@ from ...base.errors import Code, RecoveryError, VaultError
 from ...base.files import read_regular
 from ...base.untrusted import MAX_BYTES
 from ...vault.cluster import wait_for
+from ...vault.health import read_health
 from ...vault.pods import restart_statefulset
+from ...vault.server_log import HALF_INITIALIZED
 from ..context import Context
-from ..decide import nodes_to_start, nodes_to_stop, restart_reason, stopped_nodes
+from ..decide import may_be_hung, nodes_to_start, nodes_to_stop, restart_reason, stopped_nodes
 from ..journal import INIT_FILE
 from ..planner import archive_keys
 from ..state import NEW_NODES, Operation, Restart
@@ -56,7 +58,10 @@ def read_ca(context: Context) -> str | None:
 
 def request_inspection(context: Context) -> list[Operation]:
     """Ask each host to lock itself, and to report its space, its server and whether it reaches the source cluster."""
-    settings, run = context.settings, context.run
+    settings, run, seen = context.settings, context.run, context.state.get("seen_empty", ())
+    nodes = context.observe().items()
+    first = [url for url in context.nodes[:1] if url in run["hosts"] and context.state.get("init_shares")]
+    context.state["seen_empty"] = [url for url, node in nodes if node.empty or (url in seen and not node.up)]
     common = {
         "holder": run["holder"],
         "force_unlock": settings.force_unlock,
@@ -66,7 +71,8 @@ def request_inspection(context: Context) -> list[Operation]:
         "create_directories": settings.create_directories,
         "directory_prefixes": settings.directory_prefixes,
     }
-    return [one for url in run["hosts"] for one in on_hosts(context, [url], "inspect", port=_port(url), **common)]
+    reports = [one for url in run["hosts"] for one in on_hosts(context, [url], "inspect", port=_port(url), **common)]
+    return [*reports, *on_hosts(context, first, "read_log")]
 
 
 def _port(url: str) -> int:
@@ -79,8 +85,15 @@ def note_inspection(context: Context) -> None:
     """Keep the reports of the hosts."""
     run = context.run
     names = ("lock", "server", "data_directory", "origin_responses", "stop_problem", "error")
-    reports = {answer["item"]["host"]: {name: answer.get(name) for name in names} for answer in context.answers}
+    inspected = [answer for answer in context.answers if answer["item"]["name"] == "inspect"]
+    reports = {answer["item"]["host"]: {name: answer.get(name) for name in names} for answer in inspected}
+    # A log can be older than the data. If the node reports its state, the plan decides from that.
+    run["half_initialized"] = any(answer.get("cause") == HALF_INITIALIZED for answer in context.answers) and (
+        not read_health(context.pollers(context.nodes)[0]).reachable
+    )
     run["reports"] = reports
+    found = {url: path for url, host in run["hosts"].items() if (path := reports[host]["data_directory"])}
+    context.state["data_directories"] = {**context.state.get("data_directories", {}), **found}
     run["controls"] = len(reports) == len(context.nodes) and not any(one["stop_problem"] for one in reports.values())
     if reports:
         run["locks"] = [{"item": host, **(one["lock"] or {"msg": one["error"]})} for host, one in reports.items()]
@@ -88,14 +101,17 @@ def note_inspection(context: Context) -> None:
 
 def request_start(context: Context) -> list[Operation]:
     """Ask to start the nodes that an interrupted recovery finds down."""
-    return on_hosts(context, nodes_to_start(context.state, context.observe()), "start")
+    urls = nodes_to_start(context.state, context.observe())
+    hung = [url for url in urls if may_be_hung(context.state, url)]
+    return [*on_hosts(context, hung, "stop"), *on_hosts(context, urls, "start")]
 
 
 def note_start(context: Context) -> None:
     """Wait for the started nodes. If a node stays down, the plan refuses it."""
-    if problems := list_problems(context.answers):
+    answers = [answer for answer in context.answers if answer["item"]["name"] == "start"]
+    if problems := list_problems(answers):
         context.warn(f"Cannot start a node that is down. {problems}")
-    started = {answer["item"]["host"] for answer in context.answers if not answer.get("error")}
+    started = {answer["item"]["host"] for answer in answers if not answer.get("error")}
     if urls := [url for url, host in context.run["hosts"].items() if host in started]:
         with suppress(VaultError):
             wait_for(context.pollers(urls), "reachable", min(START_SECONDS, context.settings.wait_timeout))
@@ -104,25 +120,40 @@ def note_start(context: Context) -> None:
 
 def request_set_aside(context: Context) -> list[Operation]:
     """Ask to move the data that this recovery has created to a subdirectory, and to start those nodes empty."""
-    urls, run = context.plan["set_aside"], context.run
-    timestamp = f"{datetime.now(timezone.utc):%Y%m%dT%H%M%SZ}"
-    paths = {url: run["reports"][run["hosts"][url]]["data_directory"] for url in urls}
+    return _set_aside(context, context.plan["set_aside"])
+
+
+def request_set_aside_first(context: Context) -> list[Operation]:
+    """Ask the same for a first node that cannot start, because it died while this recovery initialized it."""
+    return _set_aside(context, context.nodes[:1])
+
+
+def _set_aside(context: Context, urls: list[str]) -> list[Operation]:
+    paths, timestamp = context.state["data_directories"], f"{datetime.now(timezone.utc):%Y%m%dT%H%M%SZ}"
     moves = [one for url in urls for one in on_hosts(context, [url], "set_aside", path=paths[url], timestamp=timestamp)]
     return [*on_hosts(context, urls, "stop"), *moves, *on_hosts(context, urls, "start")]
 
 
 def note_set_aside(context: Context) -> None:
     """Start the recovery over."""
-    if problems := list_problems(context.answers):
-        raise RecoveryError(f"Cannot set the data of the interrupted recovery aside. {problems} No data was deleted.")
-    wait_for(context.pollers(context.running), "reachable", context.settings.wait_timeout)
-    moved = [f"{one['item']['host']}:{one['backup_path']}" for one in context.answers if one.get("backup_path")]
+    moved = _check_set_aside(context)
     if (context.directory / INIT_FILE).exists():
         archive_keys(context.directory / INIT_FILE)
     context.record(
-        "Set the data of the interrupted run aside", {**NEW_NODES, "risks": context.state["risks"]}, to=moved
+        "Set the data of the interrupted run aside", {**NEW_NODES, "risks": context.state.get("risks")}, to=moved
     )
+
+
+def _check_set_aside(context: Context) -> list[str]:
+    """Show and return where the data is, after the emptied nodes have started."""
+    moved = [f"{one['item']['host']}:{one['backup_path']}" for one in context.answers if one.get("backup_path")]
     context.say([f"The data of the interrupted run is in {path}." for path in moved])
+    if problems := list_problems(context.answers):
+        raise RecoveryError(f"Cannot set the data of the interrupted recovery aside. {problems} No data was deleted.")
+    hosts = {answer["item"]["host"] for answer in context.answers}
+    urls = [url for url, host in context.run["hosts"].items() if host in hosts]
+    wait_for(context.pollers(urls), "reachable", context.settings.wait_timeout)
+    return moved
 
 
 def request_stop(context: Context) -> list[Operation]:
@@ -173,6 +204,8 @@ def _get_reason(context: Context) -> Restart:
 def request_restart(context: Context) -> list[Operation]:
     """Ask to stop all nodes, then to start all. A node that restarts alone loses its Raft connection."""
     run, reason = context.run, _get_reason(context)
+    if reason is Restart.HALF_JOINED:
+        return _set_aside(context, run["rejoin"])
     if run["kubernetes"]:
         return []
     if not run["controls"] and not (reason is Restart.ONE_NODE and len(run["hosts"]) == len(context.nodes)):
@@ -184,6 +217,9 @@ def request_restart(context: Context) -> list[Operation]:
 def note_restart(context: Context) -> None:
     """Record the restart. Pods need no host, so they restart here."""
     reason = _get_reason(context)
+    if reason is Restart.HALF_JOINED:
+        context.record(f"Set the data of a node aside: {reason.value}", to=_check_set_aside(context))
+        return
     if context.run["kubernetes"]:
         goal = "reachable" if context.plan["seal_type"] == "shamir" else "unsealed"
         restart_statefulset(context.statefulset, context.connection, context.nodes, goal, [], 300.0)

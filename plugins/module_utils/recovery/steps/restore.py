@@ -39,8 +39,7 @@ def initialize(context: Context) -> None:
         # With a Shamir seal, the node keeps this threshold after the restore, so it must match the operator's shares.
         shares = max(len(context.settings.shares), 1) if shamir else 1
         check_unused(file)
-        with reserved_json(file) as save:
-            save(operator.initialize(first, shares, shares))
+        _create_cluster(context, first, shares)
     elif context.plan["action"] == INITIALIZE:
         context.record("The first node was already initialized", {"initializing": False})
         raise RecoveryError(
@@ -74,8 +73,27 @@ def initialize(context: Context) -> None:
             )
     names = context.clean([cluster_id, cluster.nodes[0].cluster_name])
     context.record(
-        "Initialize a temporary cluster", {"temporary_cluster_id": names[0], "temporary_cluster_name": names[1]}
+        "Initialize a temporary cluster",
+        {"init_shares": None, "temporary_cluster_id": names[0], "temporary_cluster_name": names[1]},
     )
+
+
+def _create_cluster(context: Context, first: VaultClient, shares: int) -> None:
+    """Initialize the first node. Until the keys are saved, the journal shows that this recovery owns the data."""
+    was_interrupted = bool(context.state.get("init_shares"))
+    with reserved_json(context.directory / INIT_FILE) as save:
+        context.save({"init_shares": shares})
+        try:
+            save(operator.initialize(first, shares, shares))
+        except VaultApiError as error:
+            if was_interrupted:
+                raise RecoveryError(
+                    f"{error} A previous run was interrupted while it initialized this node, and the playbook cannot "
+                    "empty the node. Stop Vault on it, move its data aside, and start Vault."
+                ) from error
+            # The node has refused the request, so its data may have another source.
+            context.save({"init_shares": None})
+            raise
 
 
 def take_safety_snapshot(context: Context) -> None:

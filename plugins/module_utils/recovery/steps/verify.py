@@ -15,8 +15,9 @@ from ...base.files import read_json
 from ...snapshot.chosen import ChosenSnapshot
 from ...vault.canaries import Reads, read_secrets
 from ...vault.cluster import wait_for
-from ...vault.join import join_and_unseal, join_empty_nodes
+from ...vault.join import HalfJoinedError, join_and_unseal, join_empty_nodes
 from ..context import Context
+from ..decide import can_rejoin
 from ..journal import INIT_FILE
 from ..marker import check_marker
 from ..postcheck import check_cluster
@@ -29,6 +30,10 @@ def join(context: Context) -> None:
     if not context.run.get("repair"):
         try:
             join_again(context)
+        except HalfJoinedError as error:
+            if not can_rejoin(context.state, error.urls):
+                raise
+            context.run["repair"], context.run["rejoin"] = Restart.HALF_JOINED.name, error.urls
         except VaultMissedRestoreError:
             if context.plan["seal_type"] == "shamir":
                 raise
