@@ -11,9 +11,8 @@ module: vault_pods_peers_json
 short_description: Create a new Raft cluster from the surviving pods
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/recover_vault_quorum.yml). In each surviving pod of the StatefulSet in O(kubernetes), which is
-    required, the module copies the data aside and writes C(raft/peers.json). It then restarts these pods
-    simultaneously.
+  - In each surviving pod of the StatefulSet in O(kubernetes), which is required, the module copies the data aside and
+    writes C(raft/peers.json). It then restarts these pods simultaneously.
   - The module does not check that the quorum is lost. If it is not, the result is a second cluster.
   - The module needs C(kubectl). It does not connect to Vault, so it ignores the other connection options.
 author: the custodes.security_dr authors (@custodes)
