@@ -28,3 +28,15 @@ def test_restore_is_forced_only_if_the_kms_cannot_decrypt_the_checksums(lab, tmp
         # This KMS cannot decrypt the restored keys either.
         assert (failed.rc, cluster.nodes[0].health()) == (2, 503), failed.output
         assert True in failed.details("forced"), failed.output
+
+
+def test_token_that_may_only_force_a_restore_replaces_a_live_cluster(lab, tmp_path, request):
+    origin = make_origin(lab, "force-only", nodes=1, database=False)
+    request.addfinalizer(origin.cluster.destroy)
+    client = origin.cluster.client()
+    rules = {"snapshot": "read", "snapshot-force": "update", "configuration": "read"}
+    policy = {"path": {f"sys/storage/raft/{path}": {"capabilities": [right]} for path, right in rules.items()}}
+    client.sys.create_or_update_policy("replace", policy)
+    token = client.auth.token.create(policies=["replace"])["auth"]["client_token"]
+    finished = Recovery.of(origin, tmp_path, confirm="force-only", target_token=token).run()
+    assert (finished.rc, finished.details("forced")[-1:]) == (0, [True]), finished.output

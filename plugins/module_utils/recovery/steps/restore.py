@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 
-from ...backup.download import take_snapshot
-from ...base.errors import Code, CustodesError, RecoveryError, VaultApiError
+from ...backup.download import SNAPSHOT_API, take_snapshot
+from ...base.errors import Code, CustodesError, RecoveryError, VaultApiError, VaultError, VaultPermissionError
 from ...base.files import check_unused, read_json, reserved_json
 from ...snapshot.passport import get_passport
 from ...vault import generate_root, operator
@@ -185,19 +185,33 @@ def _upload(
         check=partial(upload.check_lock, context.run["lock"]),
         sha256=chosen["sha256"],
     )
-    if not _is_shamir(context):
-        try:
+    if _is_shamir(context):
+        return send(force=True), True
+    # These seals have only their configured keys. A forced restore would leave the node sealed for ever.
+    if context.plan["seal_type"] in ("static", "transit"):
+        return send(force=False), False
+    reason = f"the token has no permission for {SNAPSHOT_API}"
+    try:
+        if _may_restore_unforced(leader):
             return send(force=False), False
-        except VaultApiError as error:
-            # These seals have only their configured keys. A forced restore would leave the node sealed for ever.
-            if error.cause is not Code.OTHER_SEAL_KEY or context.plan["seal_type"] in ("static", "transit"):
-                raise
-            context.warn(
-                f"The server cannot check the snapshot with its seal, so the restore is forced: {error.errors[0]}"
-            )
-            # The forced restore can fail, too. The record must show it then.
-            context.record("Force the restore", forced=True)
+    except VaultPermissionError:
+        pass
+    except VaultApiError as error:
+        if error.cause is not Code.OTHER_SEAL_KEY:
+            raise
+        reason = error.errors[0]
+    context.warn(f"The server cannot check the snapshot with its seal, so the restore is forced: {reason}")
+    # The forced restore can fail, too. The record must show it then.
+    context.record("Force the restore", forced=True)
     return send(force=True), True
+
+
+def _may_restore_unforced(leader: VaultClient) -> bool:
+    """Return False if the token may only force a restore. Ask first, because a refused large upload has no answer."""
+    with suppress(VaultError):
+        granted = leader.request("POST", "sys/capabilities-self", json={"paths": [SNAPSHOT_API]}).get("capabilities")
+        return not isinstance(granted, list) or "root" in granted or "update" in granted
+    return True
 
 
 def _token(context: Context) -> AbstractContextManager[str]:
