@@ -87,9 +87,9 @@ def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
     command = ["sh", "-c", f'exec "$@" <>{os.ttyname(terminal)}', "sh", *ansible_playbook(), "-vvv"]
     command += ["-i", str(origin.inventory), "-e", f"@{variables}", playbook.name]
     with (log_file := tmp_path / "output").open("wb") as log:
-        process = spawn(command, log, env={**playbook.environment, "TERM": "xterm"}, cwd=ROOT)
-    request.addfinalizer(process.kill)
+        process = spawn(command, log, env={**playbook.environment, "TERM": "xterm", "PYTHONUNBUFFERED": "1"}, cwd=ROOT)
     run = Run(process, log_file, playbook.directory)
+    request.addfinalizer(lambda: process.poll() is None and run.kill_all())
 
     def answer(prompt, text):
         def is_answered():

@@ -47,9 +47,6 @@ FORKED_MODULES = {
 }
 """Environment that also reduces the CPU time of modules, if all hosts are `local`. See connection_plugins/local.py."""
 _INHERITED_VARIABLES = ("PYTHONPATH", "LAB_PLAIN_PYTHON", "TMPDIR")
-RESTART = "Restart every node: a node missed the key change"
-RESTART_STANDBYS = "Restart every node: standby nodes still serve the old data"
-"""Names of the restart steps in a recovery record."""
 
 
 @dataclass(frozen=True)
