@@ -70,9 +70,9 @@ def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
     origin.cluster.wipe_and_start()
     (tmp_path / "store").mkdir(mode=0o700)
     options = {"type": "filesystem", "path": str(tmp_path / "store"), **RECIPIENTS}
-    put(open_store(options), origin.snapshot.read_bytes(), origin.snapshot.name)
+    put(store := open_store(options), origin.snapshot.read_bytes(), origin.snapshot.name)
     manifest = json.loads(origin.snapshot.with_suffix(".snap.json").read_text())
-    open_store(options).write_manifest(origin.snapshot.name, manifest)
+    store.write_manifest(origin.snapshot.name, manifest)
     playbook = origin.playbook(
         tmp_path,
         login=origin.seed.recovery,
