@@ -53,6 +53,7 @@ class Context:
         answers: results of the operations of the step's request, each with its operation in ``item``.
         outcome: fields for the result of the call.
         cleanup: runs at the end of the call.
+        tokens: root tokens that this call has generated or read. Messages must not show them.
     """
 
     settings: Settings
@@ -61,6 +62,7 @@ class Context:
     answers: list[dict[str, Any]] = field(default_factory=list)
     outcome: dict[str, Any] = field(default_factory=dict)
     cleanup: ExitStack = field(default_factory=ExitStack)
+    tokens: list[str] = field(default_factory=list, repr=False)
 
     @property
     def state(self) -> State:
@@ -145,6 +147,7 @@ class Context:
         """Generate a root token on the leader, and revoke it at the end of the block. Raises VaultError."""
         leader = self.client(self.nodes[0]).for_listed_leader(self.running, 30)
         token, restore = generate_root(leader, key_shares, cancel_existing), self.state.get("restore")
+        self.tokens.append(token)
         try:
             yield token
         finally:
@@ -183,7 +186,7 @@ class Context:
 
     def hide(self, message: object) -> str:
         """Return a message or an error without secrets."""
-        return hide_secrets(self.settings, str(message))
+        return hide_secrets(self.settings, mask_values(str(message), self.tokens))
 
     def clean(self, value: _Value) -> _Value:
         """Return the answer of a server or a store without secrets and without control characters."""

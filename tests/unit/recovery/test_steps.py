@@ -12,10 +12,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RecoveryError,
     VaultApiError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import context as context_module
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import prepare, restore, verify
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.verified_upload import mark_unchanged
-from unit.vault.fake import URL, node
+from unit.vault.fake import URL, errors, node
 
 NODE = "https://vault-1.example.com:443"
 CHOSEN = {"path": "/a.snap", "sha256": "chosen", "passport": {"key_generation": "a"}, "rejected": []}
@@ -168,3 +169,24 @@ def test_record_lists_a_restore_without_proof(start, vault, monkeypatch, problem
     monkeypatch.setattr(verify, "check_cluster", Mock(return_value={"problems": [], "leases": [], "unchecked": []}))
     verify.postcheck(context)
     assert len(context.state["postcheck"]["unchecked"]) == count
+
+
+@pytest.mark.parametrize("auth", [{"token": "of-the-operator"}, {}])
+def test_journal_has_no_token_that_a_server_quotes(start, vault, tmp_path, monkeypatch, auth):
+    node(vault, URL, 200)
+    token = auth.get("token", "generated-root")
+    monkeypatch.setattr(context_module, "generate_root", lambda *_arguments: token)
+    vault.on("GET", "sys/internal/ui/mounts/kv/a", errors(f"bad header {token}"), 400)
+    vault.on("GET", "kv/a", errors(f"bad header {token}"), 400)
+    found = {"problems": [f"bad header {token}"], "leases": [], "unchecked": [f"bad header {token}"]}
+    monkeypatch.setattr(verify, "check_cluster", Mock(return_value=found))
+    context = start(auth=auth, dynamic_canaries=["kv/a"])
+    context.run["canary_code"], context.state["secrets"] = None, []
+    vault.on("POST", "auth/token/revoke-self", b"", 204)
+    with context.cleanup:
+        verify.issue_credentials(context)
+        with pytest.raises(RecoveryError):
+            verify.postcheck(context)
+    assert len(vault.sent("POST", "auth/token/revoke-self")) == (0 if auth else 1)
+    journal = (tmp_path / "journal.json").read_text()
+    assert (journal.count("bad header"), token in journal) == (3, False)

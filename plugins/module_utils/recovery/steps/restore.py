@@ -218,7 +218,8 @@ def _token(context: Context) -> AbstractContextManager[str]:
     """Return a token for the cluster whose data is replaced."""
     settings = context.settings
     if context.plan["action"] != REPLACE:
-        return nullcontext(read_json(context.directory / INIT_FILE)["root_token"])
+        context.tokens.append(read_json(context.directory / INIT_FILE)["root_token"])
+        return nullcontext(context.tokens[-1])
     if settings.target_token:
         return nullcontext(settings.target_token)
     return context.root_token(settings.target_key_shares or settings.shares)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from typing import Any
 
 from ...base.errors import Code, CustodesError, RecoveryError, VaultAuthError, VaultError, VaultMissedRestoreError
 from ...base.files import read_json
@@ -160,7 +161,14 @@ def _record(context: Context, reads: Reads) -> None:
             "all nodes. Do not delete their data. Then run the playbook again: it continues with the canaries."
         )
     context.run["canary_code"] = _get_code(reads)
-    context.record(CANARY_STEP, {"secrets": context.clean(reads.describe())})
+    context.record(CANARY_STEP, {"secrets": _describe(context, reads)})
+
+
+def _describe(context: Context, reads: Reads) -> list[dict[str, Any]]:
+    """Return the reads for the journal. A problem quotes the server, which may repeat the token."""
+    return context.clean(
+        [{**one, "problem": one["problem"] and context.hide(one["problem"])} for one in reads.describe()]
+    )
 
 
 def _get_code(reads: Reads) -> str | None:
@@ -172,7 +180,7 @@ def issue_credentials(context: Context) -> None:
     settings = context.settings
     reads = read_secrets(context.session, [], settings.dynamic_canaries, settings.namespace or context.login_namespace)
     context.run["canary_code"] = context.run["canary_code"] or _get_code(reads)
-    secrets = [*context.state["secrets"], *context.clean(reads.describe())]
+    secrets = [*context.state["secrets"], *_describe(context, reads)]
     context.record("Issue the dynamic canaries", {"secrets": secrets})
 
 
@@ -186,6 +194,7 @@ def postcheck(context: Context) -> None:
     except CustodesError as error:
         found = {"problems": [], "leases": [], "unchecked": [f"all dependencies: {context.hide(error)}"]}
     found = context.clean(found)
+    found["problems"], found["unchecked"] = ([*map(context.hide, found[name])] for name in ("problems", "unchecked"))
     marker = [f"whether the restore replaced the data ({run['marker_problem']})"] if run.get("marker_problem") else []
     context.record(
         "Check the dependencies",
