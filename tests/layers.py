@@ -69,7 +69,7 @@ def _lint() -> list[Command]:
         ["ruff", "check", "."],
         ["ruff", "format", "--check", "."],
         ["mypy", "--package=ansible_collections.custodes.security_dr.plugins"],
-        [PYTHON, "-m", "tools.ansible_lint"],
+        ["ansible-lint"],
         [PYTHON, "-m", "tools.alert_rules"],
         [PYTHON, "-m", "tools.reference", "--check"],
         [PYTHON, "-m", "tools.artefact"],

@@ -12,8 +12,6 @@ ansible:
     defaults:
       collections_path: ${MOLECULE_PROJECT_DIRECTORY}/.venv/collections
       action_plugins: ${MOLECULE_PROJECT_DIRECTORY}/tests/lab/actions
-      callback_plugins: ${MOLECULE_PROJECT_DIRECTORY}/tests/lab/callback_plugins
-      callbacks_enabled: forks
       interpreter_python: auto_silent
       localhost_warning: false
       callback_result_format: yaml

@@ -52,7 +52,7 @@ def execute(name: str, results: Path) -> Result:
     start_time = time.monotonic()
     process = subprocess.Popen(
         [sys.executable, "-m", f"benchmarks.{name}"],
-        env={**os.environ, RESULTS: str(results), "LAB_PLAIN_PYTHON": "true"},
+        env={**os.environ, RESULTS: str(results)},
         stdin=subprocess.DEVNULL,
         start_new_session=True,
     )

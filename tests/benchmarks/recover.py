@@ -95,10 +95,11 @@ def run_playbook(origin: Origin, directory: Path, controller: Path) -> Timing:
     variables, log_file = directory / "variables.json", directory / "output"
     write_private(variables, json.dumps(playbook.variables).encode())
     command = [str(controller), "-e", f"@{variables}", "-i", str(origin.inventory), playbook.name]
-    environment = {**playbook.environment, "LAB_PLAIN_PYTHON": "true"}
     start_time = time.time()
     with log_file.open("wb") as log:
-        finished = Run(spawn(command, log, env=environment, cwd=ROOT), log_file, playbook.directory).finish(TIMEOUT)
+        finished = Run(spawn(command, log, env=playbook.environment, cwd=ROOT), log_file, playbook.directory).finish(
+            TIMEOUT
+        )
     total = time.time() - start_time
     if finished.rc != 0:
         reason = f"ended with exit status {finished.rc}"

@@ -6,13 +6,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from lab import Lab
 from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, Program, binary
-from lab.playbook import FORKED_MODULES, Finished, Origin, make_origin
+from lab.playbook import Finished, Origin, make_origin
 
 ROUNDS = 20
 
@@ -33,7 +32,7 @@ def switch_server(origin: Origin, program: Program) -> None:
 def recover(origin: Origin, directory: Path) -> Finished:
     origin.cluster.wipe_and_start()
     playbook = origin.playbook(directory, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)
-    return replace(playbook, env=FORKED_MODULES).run()
+    return playbook.run()
 
 
 @pytest.mark.parametrize("target", [VAULT, VAULT_2_0], ids=lambda program: program.name)

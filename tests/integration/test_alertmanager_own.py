@@ -18,7 +18,7 @@ import requests
 from integration.run_ansible import Ansible
 from lab.alertmanager import PACKAGE, Alertmanager, with_template
 from lab.debian import debian_program
-from lab.playbook import FORKED_MODULES, Playbook
+from lab.playbook import Playbook
 from lab.processes import free_port, wait_for
 from lab.receiver import HANG, Receiver
 
@@ -276,7 +276,7 @@ def test_the_role_keeps_go_templates_and_the_playbook_asks(start: Callable[..., 
       own.tmpl: !unsafe '{{ define "own" }}Hello {{ .Receiver }}{{ end }}'
 - import_playbook: custodes.security_dr.test_alert_delivery
 """)
-    playbook = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.yml"), FORKED_MODULES)
+    playbook = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.yml"))
     refused = playbook.run("-vvv", "--diff")
     assert "The test was not confirmed. No alert was sent." in refused.flat_output
     assert INLINE not in refused.output

@@ -30,7 +30,7 @@ from integration.run_ansible import Ansible, check_and_apply_twice, task
 from lab.alertmanager import PACKAGE, Alertmanager
 from lab.cases import refusals
 from lab.debian import debian_program
-from lab.playbook import FORKED_MODULES, Playbook
+from lab.playbook import Playbook
 from lab.processes import free_port, wait_for
 from lab.receiver import Receiver
 
@@ -261,7 +261,7 @@ def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_pat
     variables |= {"alertmanager_routes_config_file": str(site.dest), "alertmanager_routes_service": ""}
     play = {"hosts": "localhost", "gather_facts": False, "roles": [f"custodes.security_dr.{ROLE}"]}
     (tmp_path / "play.json").write_text(json.dumps([play]))
-    playbook = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.json"), FORKED_MODULES)
+    playbook = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.json"))
 
     def run(*arguments: str, **overrides: Any) -> int:
         result = playbook.run("-vvv", "--diff", *arguments, **overrides)
@@ -304,7 +304,7 @@ class Peers:
             "alertmanager_routes_url": url,
             "__alertmanager_routes_drop_in": str(directory / "drop-in.conf"),
         }
-        env = {**FORKED_MODULES, "FAKE": str(directory), "PATH": f"{directory}:{os.environ['PATH']}"}
+        env = {"FAKE": str(directory), "PATH": f"{directory}:{os.environ['PATH']}"}
         self.playbook = Playbook(variables, directory / "run", None, str(directory / "play.json"), env)
 
     def calls(self) -> list[str]:

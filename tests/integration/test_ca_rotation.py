@@ -25,7 +25,7 @@ from cryptography import x509
 from lab import Lab
 from lab.endpoint import TlsServer, connect, keep_connecting
 from lab.pki import Authority, write_private
-from lab.playbook import FORKED_MODULES, Finished, Playbook
+from lab.playbook import Finished, Playbook
 
 HERE = Path(__file__).with_name("ca")
 ROLE = "custodes.security_dr.ca_rotation"
@@ -180,7 +180,6 @@ def environment(directory: Path) -> dict[str, str]:
     Tests that pass the same directory share the facts and one fork server.
     """
     return {
-        **FORKED_MODULES,
         "ANSIBLE_GATHERING": "smart",
         "ANSIBLE_CACHE_PLUGIN": "ansible.builtin.jsonfile",
         "ANSIBLE_CACHE_PLUGIN_CONNECTION": str(directory / "facts"),

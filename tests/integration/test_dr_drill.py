@@ -12,7 +12,7 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
 from pathlib import Path
@@ -24,7 +24,7 @@ import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from lab import Lab
 from lab.drill import BUCKET, DrillLab, dr_host
-from lab.playbook import FEWER_FORKS, FORKED_MODULES, ROOT, Finished, Playbook
+from lab.playbook import ROOT, Finished, Playbook
 from lab.processes import wait_for
 from lab.vault import VaultCluster
 
@@ -37,7 +37,6 @@ AFTER_INJECTION_TASK = "Check the result of the step 'Inject the fault'"
 def site(lab: Lab) -> Iterator[DrillLab]:
     """Provide the site. A test calls `prepare` with the drill parts whose servers it needs."""
     site = DrillLab(lab)
-    site.env = FORKED_MODULES
     yield site
     site.stop()
 
@@ -133,7 +132,7 @@ def test_records_are_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
     }
     rehearsal = site.playbook(dr_drill_records=str(records), dr_drill_signature=signer)
     # This run executes every module from its AnsiballZ payload, as in production.
-    run = replace(rehearsal, env=FEWER_FORKS).run("--tags", "alerting", "-vvv")
+    run = rehearsal.run("--tags", "alerting", "-vvv")
     assert run.rc == 0, run.output
     assert read_newest_record(records)["signature"]["value"].startswith("vault:v1:")
     assert site.ca.root_token not in run.output

@@ -12,7 +12,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import jsonschema
 import pytest
-from lab.playbook import FEWER_FORKS, ROOT, Playbook
+from lab.playbook import ROOT, Playbook
 
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
 
@@ -57,7 +57,7 @@ def test_own_drill_with_the_earlier_states(tmp_path):
     tasks += [{"custodes.security_dr.drill_report": {"folder": folder, "html": f"{folder}/report.html"}}]
     tasks += [{"ansible.builtin.assert": {"that": checks}}]
     (tmp_path / "play.yml").write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
-    run = Playbook({}, tmp_path / "run", None, str(tmp_path / "play.yml"), FEWER_FORKS).run()
+    run = Playbook({}, tmp_path / "run", None, str(tmp_path / "play.yml")).run()
     assert run.rc == 0, run.output
     assert "phase_begun is deprecated" in run.flat_output
     jsonschema.validate(json.loads(next((tmp_path / "records").glob("drill-*.json")).read_text()), SCHEMA)
@@ -82,7 +82,7 @@ def test_earlier_part_name_selects_the_part(tmp_path, alertmanager, parts, argum
         "dr_drill_receiver": {"type": "invalid"},
         "dr_drill_watchers_fault": {"host": "localhost", "systemd_unit": "none.service"},
     }
-    run = Playbook(variables, tmp_path / "run", None, "playbooks/dr_drill.yml", FEWER_FORKS).run(*arguments)
+    run = Playbook(variables, tmp_path / "run", None, "playbooks/dr_drill.yml").run(*arguments)
     records = [json.loads(file.read_text()) for file in (tmp_path / "records").glob("drill-*.json")]
     assert [(item["scope"], [part["name"] for part in item["parts"]]) for item in records] == [(scope, scope)], (
         run.output

@@ -11,7 +11,7 @@ import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
-from lab.playbook import FEWER_FORKS, ROOT, Playbook
+from lab.playbook import ROOT, Playbook
 
 HOOK = ROOT / "roles/dr_drill/tasks/hook.yml"
 
@@ -37,7 +37,7 @@ def test_response_headers_do_not_stop_the_drill(tmp_path: Path) -> None:
         variables = {"ansible_python_interpreter": sys.executable}
         play = {"hosts": "localhost", "gather_facts": False, "vars": variables, "tasks": tasks}
         (tmp_path / "play.yml").write_text(json.dumps([play]))
-        run = Playbook({}, tmp_path / "run", None, str(tmp_path / "play.yml"), FEWER_FORKS).run()
+        run = Playbook({}, tmp_path / "run", None, str(tmp_path / "play.yml")).run()
         server.shutdown()
     assert run.rc == 0, run.output
     assert "request failed with status" not in run.output

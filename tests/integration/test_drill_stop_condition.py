@@ -20,7 +20,7 @@ import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.rollback_timer import read_start_time
 from lab.alertmanager import Alertmanager
-from lab.playbook import FEWER_FORKS, ROOT, Playbook
+from lab.playbook import ROOT, Playbook
 from lab.processes import wait_for
 from unit.modules.runner import Runner
 
@@ -171,7 +171,7 @@ def test_drill_is_stopped_while_its_playbook_is_blocked(
         "dr_drill_logs_objective": 300,
     }
     (directory / "secondary.log").touch()
-    playbook = Playbook(variables, directory / "run", None, "playbooks/dr_drill.yml", FEWER_FORKS)
+    playbook = Playbook(variables, directory / "run", None, "playbooks/dr_drill.yml")
     running = playbook.start("--tags", "logs,alerting")
     running.wait_for_task("Find the line in the secondary backend")
     running.pause()

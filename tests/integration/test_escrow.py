@@ -22,7 +22,7 @@ from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.binaries import vault_binary
-from lab.playbook import FORKED_MODULES, Finished, Origin, Playbook, make_origin, take_snapshot
+from lab.playbook import Finished, Origin, Playbook, make_origin, take_snapshot
 from lab.processes import free_port, wait_for
 from lab.vault import audit_stanza
 
@@ -193,7 +193,7 @@ def playbook(origin: Origin, options: dict[str, Any]) -> Playbook:
         },
         Path(options["work_directory"]).with_name("run"),
         name="playbooks/escrow_vault_snapshot.yml",
-        env={**FORKED_MODULES, "PATH": f"{binary.parent}{os.pathsep}{os.defpath}"},
+        env={"PATH": f"{binary.parent}{os.pathsep}{os.defpath}"},
     )
 
 
@@ -265,7 +265,6 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
         },
         tmp_path / "recovery",
         lab.inventory(shamir),
-        env=FORKED_MODULES,
     )
     result = recovery.run()
     assert result.rc == 0, result.output

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
-from lab.playbook import FEWER_FORKS, Playbook
+from lab.playbook import Playbook
 
 ROOT = Path(__file__).resolve().parents[2]
 COLLECTION = "ansible_collections/custodes/security_dr"
@@ -77,7 +77,7 @@ class Fleet:
             directory / "run",
             self.inventory,
             str(collections / COLLECTION / "playbooks" / "deploy_host_detection.yml"),
-            {**FEWER_FORKS, "ANSIBLE_COLLECTIONS_PATH": str(collections), "ANSIBLE_CALLBACK_RESULT_FORMAT": "json"},
+            {"ANSIBLE_COLLECTIONS_PATH": str(collections), "ANSIBLE_CALLBACK_RESULT_FORMAT": "json"},
         )
 
     def run(self, outcomes: Sequence[str], *arguments: str, **variables: Any) -> Rollout:

@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker i
 from integration.run_ansible import Ansible, Task, task
 from lab.loki import Loki
 from lab.pki import Authority
-from lab.playbook import FORKED_MODULES, Playbook
+from lab.playbook import Playbook
 from lab.processes import wait_for
 from lab.receiver import Receiver
 
@@ -64,7 +64,7 @@ def test_delivery_check_is_skipped_when_the_pipeline_is_removed(tmp_path: Path) 
         "ansible_become": False,
         "fluent_bit_config_directory": str(tmp_path / "etc"),
     }
-    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/deploy_log_pipeline.yml", FORKED_MODULES)
+    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/deploy_log_pipeline.yml")
     removed = playbook.run("--check", fluent_bit_state="absent")
     assert removed.rc == 0, removed.output
     assert "Search for the marker line in every backend" in removed.output

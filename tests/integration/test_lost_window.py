@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client 
 from cryptography import x509
 from lab import Lab
 from lab.afternoon import VALUE, Afternoon, index, run_canary, wrap
-from lab.playbook import FORKED_MODULES, Playbook, make_origin
+from lab.playbook import Playbook, make_origin
 from lab.processes import free_port
 from lab.search import SearchServer
 
@@ -116,7 +116,6 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
     lines = afternoon.log.read_text().splitlines()
     origin.cluster.wipe_and_start()
     playbook = origin.playbook(directory, vault_recovery_snapshot=str(snapshot), login=origin.seed.recovery)
-    playbook.env = FORKED_MODULES
     run = playbook.run()
     assert run.rc == 0, run.output[-6000:]
     assert "custodes.security_dr.review_lost_window" in run.output
@@ -325,7 +324,7 @@ def test_the_repair_withdraws_access_and_changes_nothing_else(
         "confirm": f"{len(incident.withdrawn) - 2} window",
     }
     variables = {f"vault_lost_window_{name}": value for name, value in variables.items()}
-    playbook = Playbook(variables, incident.directory / "run", None, "playbooks/review_lost_window.yml", FORKED_MODULES)
+    playbook = Playbook(variables, incident.directory / "run", None, "playbooks/review_lost_window.yml")
     run = playbook.run("-vvv")
     assert run.rc == 0, run.output[-6000:]
     assert valid - afternoon.list_valid() == incident.withdrawn

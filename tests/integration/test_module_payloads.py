@@ -3,8 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test that the payload that ansible-playbook builds for each module contains all of its imports.
 
-Most other tests run modules from the checkout, where every import works. test_lab_forks.py proves that
-`FEWER_FORKS` does not change which files a payload contains.
+Most other tests run modules from the checkout, where every import works.
 """
 
 from __future__ import annotations
@@ -14,7 +13,6 @@ from pathlib import Path
 
 import ansible_collections.custodes.security_dr as collection
 from integration.run_ansible import Ansible, Task, task
-from lab.playbook import FEWER_FORKS
 from unit.planted_secrets import SECRET, plant_everywhere, read_spec
 
 PLUGINS = Path(next(iter(collection.__path__))) / "plugins"
@@ -42,7 +40,7 @@ def test_every_module_starts_and_rejects_unknown_options(ansible: Ansible) -> No
     )
     # The loop bypasses the action plugin that meta/runtime.yml assigns to some modules, such as this one.
     routed = task("vault_generate_root")._replace(options=options["vault_generate_root"])
-    looped, routed_result = ansible.run_by_playbook([loop, routed], env=FEWER_FORKS, typed_failures=False)
+    looped, routed_result = ansible.run_by_playbook([loop, routed], typed_failures=False)
     for name, result in zip([*MODULES, routed.module], [*looped["results"], routed_result], strict=True):
         assert result["failed"] is True, name
         # This message comes from argument validation. A missing import would cause a traceback before that.

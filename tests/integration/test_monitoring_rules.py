@@ -26,7 +26,7 @@ from lab.alertmanager import Alertmanager
 from lab.cases import refusals
 from lab.debian import debian_program
 from lab.exporter import Exporter
-from lab.playbook import FORKED_MODULES, Finished, Playbook
+from lab.playbook import Finished, Playbook
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
 from lab.receiver import Receiver
@@ -82,7 +82,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         "monitoring_rules_username": "role",
         "monitoring_rules_password": SECRET,
     }
-    playbook = Playbook(variables, directory / "run", inventory, "playbooks/deploy_monitoring.yml", FORKED_MODULES)
+    playbook = Playbook(variables, directory / "run", inventory, "playbooks/deploy_monitoring.yml")
     yield Site(prometheus, rules, playbook)
     prometheus.kill()
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from lab.playbook import FEWER_FORKS, ROOT, Playbook
+from lab.playbook import ROOT, Playbook
 from lab.processes import free_port
 
 PLAYBOOKS = sorted(path.name for path in (ROOT / "playbooks").glob("*.yml") if "-" not in path.name)
@@ -47,7 +47,7 @@ def write_inventory(directory: Path, others: Sequence[str]) -> Path:
 
 def run(directory: Path, playbook: str, *arguments: str, others: Sequence[str] = ("other",)) -> tuple[int, str]:
     # Set PWD, because the playbooks resolve relative output paths against it.
-    env = {**FEWER_FORKS, "PWD": str(directory)}
+    env = {"PWD": str(directory)}
     finished = Playbook({}, directory / "run", write_inventory(directory, others), playbook, env).run(*arguments)
     return finished.rc, finished.flat_output
 

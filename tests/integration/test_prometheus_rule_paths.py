@@ -20,7 +20,7 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import rule_files
 from lab.debian import debian_program
-from lab.playbook import FORKED_MODULES, Playbook
+from lab.playbook import Playbook
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
 from unit.modules.runner import Runner
@@ -173,7 +173,7 @@ def test_role_keeps_the_rules_that_a_container_has_loaded(start: Start, rules: P
     variables["monitoring_rules_runbook_url"] = "https://wiki.example.com/{name}?a=b"
     obsolete = rules.with_name("dr-drill.yml")
     write_rules(obsolete, alert="C")
-    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/deploy_monitoring.yml", FORKED_MODULES)
+    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/deploy_monitoring.yml")
     run = playbook.run(monitoring_rules_components=["vault", "certificates"])
     assert run.rc == 0, run.output
     assert {group["file"] for group in server.rules()} == {"inside/a.yml", "inside/monitoring-health.yml"}

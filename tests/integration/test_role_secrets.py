@@ -13,7 +13,7 @@ from typing import Any
 
 import yaml
 from lab.archives import write_archive
-from lab.playbook import FORKED_MODULES, Playbook
+from lab.playbook import Playbook
 from unit.planted_secrets import SECRET
 
 
@@ -57,7 +57,7 @@ def test_roles_refuse_inline_secrets_and_follow_no_redirect(tmp_path: Path) -> N
             "vault_server_checksum": f"sha256:{'0' * 64}",
         }
         try:
-            finished = Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run("-vvv", "--diff")
+            finished = Playbook(variables, tmp_path / "run", None, str(playbook)).run("-vvv", "--diff")
         finally:
             server.shutdown()
     assert SECRET not in finished.output
@@ -87,7 +87,7 @@ def test_a_failed_start_command_shows_its_reason_but_not_the_command(tmp_path: P
         "ansible_connection": "local",
         "vault_recovery_start_command": f": unrecognized; printf 'unit is masked \\033[2J %s' {SECRET} >&2; exit 5",
     }
-    finished = Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run("-vvvv")
+    finished = Playbook(variables, tmp_path / "run", None, str(playbook)).run("-vvvv")
     for text in (SECRET, "unrecognized", "\x1b[2J"):
         assert text not in finished.output
     assert "failed with status 5: unit is masked \\x1b[2J (hidden)" in finished.flat_output, finished.output
@@ -110,7 +110,7 @@ def test_roles_refuse_mistakes_without_quoting_them(tmp_path: Path) -> None:
         "fluent_bit_indices": [{"url": "https://127.0.0.1:1", f"password:{SECRET}": None}],
         "monitoring_rules_labels": {"note": "first line\ns." + "Ab1" * 8},
     }
-    finished = Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run("-vvv")
+    finished = Playbook(variables, tmp_path / "run", None, str(playbook)).run("-vvv")
     assert SECRET not in finished.output
     for message in ("has no value", "does not begin with a slash", "or an unknown option", "Cannot write the rules"):
         assert message in finished.flat_output, finished.output

@@ -28,7 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from integration.run_ansible import Ansible
 from lab import Lab
-from lab.playbook import FORKED_MODULES, Finished, Origin, Playbook, make_origin, take_snapshot
+from lab.playbook import Finished, Origin, Playbook, make_origin, take_snapshot
 from lab.processes import wait_for
 from lab.restored import create_login, node_options, read_policy
 
@@ -162,7 +162,7 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
         "vault_secrets_copy_password": VALUES["password"],
     }
     with writing(origin):
-        playbook = Playbook(variables, directory / "run", None, "playbooks/recover_vault_secrets.yml", FORKED_MODULES)
+        playbook = Playbook(variables, directory / "run", None, "playbooks/recover_vault_secrets.yml")
         run = playbook.run("-vvv")
     assert (directory / "out/record.jsonl").exists(), run.output[-6000:]
     yield Incident(origin, node, run, [*states, dump(origin)], directory)

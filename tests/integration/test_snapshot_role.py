@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.arch
 from lab.binaries import vault_binary
 from lab.hosts import Hosts, agent_venv, wheels
 from lab.pki import Authority, write_private
-from lab.playbook import FEWER_FORKS, Finished, Playbook
+from lab.playbook import Finished, Playbook
 from lab.processes import LabError, wait_for
 
 DEPLOY = "playbooks/deploy_vault_snapshots.yml"
@@ -116,7 +116,7 @@ def new_site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
             "vault_snapshot_admin": {"token": keys["root_token"], "ca_cert": str(authority.ca_file)},
         }
         # The role then gathers the few facts that it needs. In the Molecule scenario, the play gathers all facts.
-        environment = {**FEWER_FORKS, "ANSIBLE_GATHERING": "explicit"}
+        environment = {"ANSIBLE_GATHERING": "explicit"}
         site = Site(hosts, Playbook(variables, directory / "run", inventory, DEPLOY, environment), client, keys)
         site.unseal()
         yield site

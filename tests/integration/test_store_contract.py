@@ -31,7 +31,7 @@ from azure.storage.blob import generate_container_sas
 from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, make_options, put
 from integration.test_snapshot_stores import closed_address as closed_address  # noqa: PLC0414 - a fixture
 from lab import Lab
-from lab.playbook import FORKED_MODULES, make_origin
+from lab.playbook import make_origin
 from pyrage import x25519
 
 KINDS = [pytest.param(kind, marks=() if kind in ("filesystem", "s3") else pytest.mark.extra) for kind in OPTIONS]
@@ -241,7 +241,6 @@ def test_an_encrypted_snapshot_is_recovered_from_the_store_that_has_the_newest(l
     variables = {"snapshot": "latest", "store": gcs, "other_stores": [azure], "age_identity": str(IDENTITY)}
     variables = {f"vault_recovery_{name}": value for name, value in variables.items()}
     playbook = origin.playbook(tmp_path, login=origin.seed.recovery, **variables)
-    playbook.env = FORKED_MODULES
     run = playbook.run("-vvv")
     assert run.rc == 0, run.output[-5000:]
     assert cluster.client(token=origin.root_token).read("kv1/later")["data"] == {"number": 2}

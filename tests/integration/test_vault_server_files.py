@@ -14,7 +14,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import environment_file
 from lab import Lab
 from lab.hosts import Hosts
-from lab.playbook import FORKED_MODULES, Playbook
+from lab.playbook import Playbook
 from lab.vault import VaultCluster
 
 ROLE = Path(__file__).resolve().parents[2] / "roles" / "vault_server"
@@ -56,7 +56,7 @@ def render_template(directory: Path, template: str, **variables: Any) -> str:
     inventory = directory / "inventory.json"
     host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
     inventory.write_text(json.dumps({"vault": {"hosts": {"vault-1": host}}}))
-    result = Playbook(variables, directory / "run", inventory, str(directory / "play.json"), FORKED_MODULES).run()
+    result = Playbook(variables, directory / "run", inventory, str(directory / "play.json")).run()
     assert result.rc == 0, result.output
     return (directory / "rendered").read_bytes().decode()
 

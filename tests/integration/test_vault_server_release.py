@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 import yaml
-from lab.playbook import FORKED_MODULES, Finished, Playbook
+from lab.playbook import Finished, Playbook
 from unit.local_attacker import allow_by_acl
 
 PROGRAM = "#!/bin/sh\necho Vault v9.9.9\n"
@@ -65,7 +65,7 @@ def install(tmp_path: Path, releases: Path, file: Path, *arguments: str, **overr
         "__vault_server_program": str(tmp_path / "link"),
         **overrides,
     }
-    return Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run(*arguments)
+    return Playbook(variables, tmp_path / "run", None, str(playbook)).run(*arguments)
 
 
 def release_path(releases: Path, file: Path) -> Path:

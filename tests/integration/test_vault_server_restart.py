@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 from lab import Lab
-from lab.playbook import FORKED_MODULES, Playbook
+from lab.playbook import Playbook
 from lab.vault import VaultCluster, VaultNode
 
 SYSTEMCTL = """#!/bin/sh
@@ -103,7 +103,7 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
         file = tmp_path / "plays.json"
         file.write_text(json.dumps(plays))
         # Each host starts its own Python, so the payloads of the modules must be complete.
-        environment = {**FORKED_MODULES, "LAB_LOCAL_MODULES": "", **CONFIGURATION}
+        environment = CONFIGURATION
         result = Playbook(variables, tmp_path / "run", inventory, str(file), environment).run("--limit", limit)
         assert result.rc == 0, result.output
         # Ansible doubles the single quotes in messages. Undo that.

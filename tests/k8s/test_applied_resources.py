@@ -15,7 +15,7 @@ from typing import Any
 
 import yaml
 from lab.kubernetes import Kubernetes
-from lab.playbook import FEWER_FORKS, ROOT, Finished, Playbook
+from lab.playbook import ROOT, Finished, Playbook
 
 RBAC = ROOT / "manifests" / "rbac"
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
@@ -32,7 +32,7 @@ def log_in(kubernetes: Kubernetes, namespace: str, account: str, *manifests: str
     """Return the environment for a new account that has only the Roles in these manifests."""
     roles = [yaml.safe_load((RBAC / manifest).read_text()) for manifest in manifests]
     kubeconfig = kubernetes.write_kubeconfig(account, kubernetes.create_account(namespace, account, roles))
-    return {**FEWER_FORKS, **kubernetes.environment, "KUBECONFIG": str(kubeconfig)}
+    return {**kubernetes.environment, "KUBECONFIG": str(kubeconfig)}
 
 
 def count_changes(result: Finished) -> int:

@@ -26,7 +26,7 @@ from lab.alertmanager import Alertmanager
 from lab.cert_manager import cert_manager
 from lab.endpoint import TlsServer, connect, keep_connecting
 from lab.kubernetes import Kubernetes, client_directory
-from lab.playbook import FORKED_MODULES, ROOT, Playbook
+from lab.playbook import ROOT, Playbook
 from lab.trust_manager import bundle_resource, trust_manager
 from pki.test_cert_manager import NEW, OLD, App, pem, read_documented_roles
 
@@ -100,7 +100,7 @@ def prepare(app: App, server: TlsServer, role: str, playbook: str) -> Playbook:
         "ca_rotation_reload_pods_tasks": str(directory / "reload.json"),
         "ca_rotation_wait": 180,
     }
-    return Playbook(variables, directory / "run", None, playbook, {**cluster.environment, **FORKED_MODULES})
+    return Playbook(variables, directory / "run", None, playbook, cluster.environment)
 
 
 def test_rotation_signs_only_after_trust_manager_has_published_the_new_root(
@@ -176,7 +176,7 @@ def test_drill_stops_the_ca_and_lets_cert_manager_renew(
         "dr_drill_certificates_backdate": 90000,
     }
     (tmp_path / "both.pem").write_text(pem(OLD) + pem(NEW))
-    env = {**cluster.environment, **FORKED_MODULES}
+    env = cluster.environment
     playbook = Playbook(variables, tmp_path / "run", None, "playbooks/dr_drill.yml", env)
 
     def reload() -> None:

@@ -22,7 +22,7 @@ from typing import Any
 from lab.binaries import OPENBAO, binary, identify
 from lab.kubernetes import KUBECTL, Kubernetes
 from lab.lab import Lab
-from lab.playbook import FEWER_FORKS, ROOT, Playbook
+from lab.playbook import ROOT, Playbook
 from lab.processes import wait_for
 from lab.vault_pods import VaultPods
 
@@ -112,7 +112,7 @@ def test_jobs_take_snapshots_before_and_after_an_upgrade(
             vault_snapshot_kubernetes_namespace=namespace,
             vault_snapshot_kubernetes_image="lab/python",
         )
-        playbook = Playbook(variables, tmp_path / "run", None, name, FEWER_FORKS)
+        playbook = Playbook(variables, tmp_path / "run", None, name)
         environment = log_in(kubernetes, namespace, "deployer", "vault-snapshot.yml")
 
         def deploy(**overrides: Any) -> list[str]:
@@ -151,7 +151,7 @@ def test_kustomize_applies_all_rendered_manifests(kubernetes: Kubernetes, tmp_pa
         "monitoring_rules_kubernetes_apply": False,
         "fluent_bit_manifest_apply": False,
     }
-    environment = {**FEWER_FORKS, "PWD": str(tmp_path)}
+    environment = {"PWD": str(tmp_path)}
     for source in (("kubernetes.md", "Take snapshots with a CronJob"), ("logs.md",), ("monitoring.md",)):
         variables, name = read_example(*source)
         written = Playbook(variables, tmp_path / "run", None, name, environment).run(**overrides)

@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots imp
 from integration.run_ansible import Ansible
 from lab.cert_manager import create_ca
 from lab.kubernetes import Kubernetes, client_directory
-from lab.playbook import FORKED_MODULES, ROOT, Playbook
+from lab.playbook import ROOT, Playbook
 from lab.trust_manager import API, bundle_resource, trust_manager
 from pki.test_cert_manager import NEW, OLD, pem
 
@@ -124,7 +124,7 @@ def test_role_writes_one_configmap_with_the_rules_of_hosts(
         "trust_store_configmap": {"name": site.name, "namespace": site.namespaces[0]},
         "trust_store_kubernetes": connection,
     }
-    env = {**kubernetes.environment, **FORKED_MODULES}
+    env = kubernetes.environment
     playbook = Playbook(variables, tmp_path / "run", tmp_path / "hosts.json", str(tmp_path / "play.json"), env)
     check = playbook.run("--check", "--diff")
     assert (check.rc, "changed=1" in check.output, site.contents()[0]) == (0, True, None), check.output

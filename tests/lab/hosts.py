@@ -27,8 +27,6 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
-import ansible
-
 from .cache import cache_directory, locked
 from .processes import LabError, wait_for
 
@@ -72,14 +70,12 @@ python3 -m venv /opt/custodes/venv
 /opt/custodes/venv/bin/pip install --quiet --no-index /wheels/*.whl
 tar -C / -cf /out/venv.tar opt/custodes/venv
 """
-_MODULE_SERVER = f"/usr/lib/python{_PYTHON}/usercustomize.py"
 # The host waits by itself, because each `podman exec` takes 0.1 s of CPU time.
-_FINISH_BOOT = f"""
+_FINISH_BOOT = """
 until [ -S /run/dbus/system_bus_socket ]; do sleep 0.1; done
 systemctl is-system-running --wait
 # Outside of containers, systemd does this itself. Without it, the credentials directory of a unit is empty.
 mount --make-rshared /
-[ ! -e {_MODULE_SERVER} ] || systemd-run --setenv=LANG=C.UTF-8 /usr/bin/python3 -s {_MODULE_SERVER}
 """
 # The removal of a container discards the CPU time of its running processes and their children, which includes every
 # module that ran through ssh. If they end first, systemd inherits that time, and `make test` reports it.
@@ -94,12 +90,6 @@ _FILES = {
     "etc/ssh/sshd_config.d/lab.conf": "AuthorizedKeysFile /etc/ssh/lab_keys\nStrictModes no\nUseDNS no\n",
     # Installed packages do not need to survive a power failure here.
     "etc/dpkg/dpkg.cfg.d/lab": "force-unsafe-io\npath-exclude=/usr/share/doc/*\npath-exclude=/usr/share/man/*\n",
-    # Enables the bytecode cache in the directory below.
-    f"etc/python{_PYTHON}/sitecustomize.py": Path(__file__)
-    .with_name("bytecode")
-    .joinpath("sitecustomize.py")
-    .read_text(),
-    "var/cache/lab-bytecode/README": "Bytecode of Ansible's modules.\n",
 }
 _LABEL = "custodes-lab"
 # crun needs CAP_SYS_RESOURCE, which is missing if the lab runs in a container. Limits cannot be raised there either.
@@ -210,15 +200,6 @@ class Hosts:
 
     def _create(self, name: str, image: str) -> Host:
         volumes = [f"--volume={source}:{target}:ro" for source, target in self._mounts.items()]
-        # Hosts share their bytecode, so that a new host does not compile every module again. Benchmarks start cold.
-        if not os.environ.get("LAB_PLAIN_PYTHON"):
-            bytecode = cache_directory() / "host-bytecode"
-            bytecode.mkdir(exist_ok=True)
-            volumes += [
-                f"--volume={bytecode}:/var/cache/lab-bytecode",
-                f"--volume={Path(__file__).with_name('module_server.py')}:{_MODULE_SERVER}:ro",
-                f"--volume={ansible.__path__[0]}:/srv/lab-python/ansible:ro",
-            ]
         # Without SYS_ADMIN, systemd starts units without their sandbox.
         # Without SYS_PTRACE, root cannot see the programs of other processes, unlike on a real host.
         rights = ["--systemd=always", "--cap-add=SYS_ADMIN,SYS_PTRACE,NET_ADMIN", "--security-opt=seccomp=unconfined"]

@@ -25,7 +25,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.arch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 
-from .fork_server import ForkedProcess
 from .lab import Lab
 from .pki import write_private
 from .processes import LabError, spawn, wait_for
@@ -34,19 +33,7 @@ from .vault import VaultCluster
 
 ROOT = Path(__file__).resolve().parents[2]
 RECOVER_VAULT = "playbooks/recover-vault.yml"
-FEWER_FORKS = {
-    "ANSIBLE_CALLBACK_PLUGINS": str(ROOT / "tests" / "lab" / "callback_plugins"),
-    "ANSIBLE_CALLBACKS_ENABLED": "forks",
-    "ANSIBLE_PIPELINING": "true",
-}
-"""Environment that reduces the CPU time of ansible-playbook itself: see fork_server.py and callback_plugins/."""
-FORKED_MODULES = {
-    **FEWER_FORKS,
-    "ANSIBLE_CONNECTION_PLUGINS": str(ROOT / "tests" / "lab" / "connection_plugins"),
-    "LAB_LOCAL_MODULES": "true",
-}
-"""Environment that also reduces the CPU time of modules, if all hosts are `local`. See connection_plugins/local.py."""
-_INHERITED_VARIABLES = ("PYTHONPATH", "LAB_PLAIN_PYTHON", "TMPDIR")
+_INHERITED_VARIABLES = ("PYTHONPATH", "TMPDIR")
 
 
 @dataclass(frozen=True)
@@ -80,7 +67,7 @@ class Finished:
 class Run:
     """A running ansible-playbook in its own session. It ends when this process ends."""
 
-    def __init__(self, process: subprocess.Popen[bytes] | ForkedProcess, log_file: Path, directory: Path) -> None:
+    def __init__(self, process: subprocess.Popen[bytes], log_file: Path, directory: Path) -> None:
         self.log_file = log_file
         self.directory = directory
         self._process = process
@@ -177,8 +164,6 @@ class Playbook:
         if self.inventory is not None:
             command += ["-i", str(self.inventory)]
         command += [*arguments, self.name]
-        if FEWER_FORKS.items() <= self.env.items():
-            return Run(ForkedProcess(command, log_file, self.environment, ROOT), log_file, self.directory)
         with log_file.open("wb") as log:
             return Run(spawn(command, log, env=self.environment, cwd=ROOT), log_file, self.directory)
 

@@ -16,7 +16,7 @@ import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, marker
 from integration.run_ansible import Ansible, task
 from lab.local_pipeline import LocalPipeline, send
-from lab.playbook import FORKED_MODULES, Playbook
+from lab.playbook import Playbook
 from lab.processes import free_port, wait_for
 from lab.search import SearchServer
 
@@ -106,7 +106,7 @@ def test_the_role_sets_up_the_indices_of_all_hosts(server: SearchServer, tmp_pat
         "fluent_bit_manifest": str(tmp_path / "map.yaml"), "fluent_bit_primary": output(server, "web"),
         "fluent_bit_secondary": {**output(server, "db"), "host": "127.0.0.2"},
     }  # fmt: skip
-    playbook = Playbook(variables, tmp_path / "run", inventory, str(play), FORKED_MODULES)
+    playbook = Playbook(variables, tmp_path / "run", inventory, str(play))
     result = playbook.run("-vvv")
     assert result.rc == 0, result.output
     assert "s3cret" not in result.output

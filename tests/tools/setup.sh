@@ -12,7 +12,6 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)"
 venv="$root/.venv"
 stamp="$venv/.made-from"
 lock="$root/tests/requirements.lock"
-bytecode="$root/tests/lab/bytecode/sitecustomize.py"
 
 # Install packages into .venv even if pip.conf sets `user` or `prefix`. Symbolic links would break when the user cleans uv's cache.
 export PIP_USER=0 PIP_PREFIX="$venv" UV_LINK_MODE=hardlink
@@ -32,7 +31,7 @@ if command -v flock >/dev/null; then
 fi
 
 hash_of() { "$1" -c 'import hashlib, sys; print(hashlib.sha256(sys.stdin.buffer.read()).hexdigest())'; }
-wanted() { { cat "$lock" "$bytecode"; printf '%s\n' "$root${ANSIBLE_CORE:-}" "$("$1" -VV)"; } | hash_of "$1"; }
+wanted() { { cat "$lock"; printf '%s\n' "$root${ANSIBLE_CORE:-}" "$("$1" -VV)"; } | hash_of "$1"; }
 
 if [ -x "$venv/bin/python" ] && [ -f "$stamp" ] && [ "$(cat "$stamp")" = "$(wanted "$venv/bin/python" 2>/dev/null)" ]; then
     exit 0
@@ -118,10 +117,8 @@ fi
 mkdir -p "$venv/collections/ansible_collections/custodes"
 ln -s ../../../.. "$venv/collections/ansible_collections/custodes/security_dr"
 packages="$("$venv/bin/python" -c 'import sysconfig; print(sysconfig.get_path("purelib"))')"
-cp "$bytecode" "$packages/custodes_zip_bytecode.py"
-mkdir -m 0700 "$venv/zip-bytecode"
 # The path is relative, because Python reads this file in the encoding of the locale.
-printf '%s\n' ../../../collections 'import custodes_zip_bytecode' >"$packages/custodes_checkout.pth"
+printf '%s\n' ../../../collections >"$packages/custodes_checkout.pth"
 
 # Check that ansible-core runs before .venv is marked as complete. It refuses non-blocking input and output.
 version="$(ANSIBLE_HOME="$venv/ansible-home" "$venv/bin/ansible" --version </dev/null 2>&1)" ||

@@ -35,9 +35,8 @@ esac
 
 
 def test_setup_ignores_user_settings_and_builds_nothing(tmp_path: Path) -> None:
-    for name in ("tests/tools/setup.sh", "tests/lab/bytecode/sitecustomize.py"):
-        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, tmp_path / name)
+    (tmp_path / "tests/tools").mkdir(parents=True)
+    shutil.copy(ROOT / "tests/tools/setup.sh", tmp_path / "tests/tools")
     (tmp_path / "tests" / "requirements.lock").write_text("uv==1.0 \\\n    --hash=sha256:00\n")
     python = tmp_path / "bin" / "python3.13"
     python.parent.mkdir()
