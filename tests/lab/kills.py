@@ -17,7 +17,7 @@ each moment to the test, and waits for the answer. The moments are:
 import multiprocessing
 import time
 import warnings
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import restore
@@ -144,5 +144,6 @@ def _control(recovery, cluster, kill, pipe):
     procedure._STEPS.update({step: watch_step(step, function) for step, function in procedure._STEPS.items()})
     recovery.answer, VaultClient.request, VerifiedUpload.read = watch_answer, watch_request, watch_read
     if kill and kill.victim != CONTROLLER and kill.moment.startswith("upload"):
-        restore._RELOAD_SECONDS = 12.0
+        # The step reads these limits before the moment of the kill.
+        restore._RELOAD_SECONDS, recovery.settings = 12.0, replace(recovery.settings, wait_timeout=15)
     pipe.send(recovery.run())

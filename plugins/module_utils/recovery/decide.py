@@ -74,10 +74,16 @@ def _preflight(state: State, cluster: Cluster) -> Iterator[Step]:
 def _verification(state: State) -> Iterator[Step]:
     run = state["run"]
     yield Step.JOIN
-    if not run.get("repair"):
+    if run.get("hung"):
+        yield Step.READ_JOIN_LOGS
+    if not (run.get("repair") or run.get("rejoin")):
         yield Step.READ_CANARIES
     if run.get("repair"):
-        yield from (Step.REPAIR, Step.JOIN_AGAIN, Step.READ_AGAIN)
+        yield from (Step.REPAIR, Step.JOIN_AGAIN)
+    if run.get("rejoin"):
+        yield from (Step.REJOIN, Step.JOIN_EMPTIED)
+    if run.get("repair") or run.get("rejoin"):
+        yield Step.READ_AGAIN
     if state.get("dynamic_canaries"):
         yield Step.ISSUE_CREDENTIALS
     yield from (Step.POSTCHECK, Step.WAIT_REDUNDANT, Step.FINISH)
@@ -118,8 +124,10 @@ def may_be_hung(state: State, url: str) -> bool:
 
 
 def can_rejoin(state: State, urls: Sequence[str]) -> bool:
-    """Return whether these nodes were empty until this recovery let them join, and the playbook can empty them."""
-    return bool(state.get("one_node")) and state["nodes"][0] not in urls and _can_set_aside(state, urls)
+    """Return whether this recovery began with empty nodes, and the playbook can empty these nodes again."""
+    return bool(urls and state.get("temporary_cluster_id") and not state.get("replaced_cluster_id")) and _can_set_aside(
+        state, urls
+    )
 
 
 def _can_set_aside(state: State, urls: Sequence[str]) -> bool:

@@ -47,9 +47,12 @@ class Step(Enum):
     RESTORE = 4, "restore"
     RESTART = 5, "restart"
     JOIN = 5, "join"
+    READ_JOIN_LOGS = 6, "read_join_logs"
     READ_CANARIES = 6, "read_canaries"
     REPAIR = 6, "repair"
     JOIN_AGAIN = 6, "join_again"
+    REJOIN = 6, "rejoin"
+    JOIN_EMPTIED = 6, "join_emptied"
     READ_AGAIN = 6, "read_again"
     ISSUE_CREDENTIALS = 6, "issue_credentials"
     POSTCHECK = 6, "postcheck"
@@ -97,8 +100,6 @@ class Restart(Enum):
 
     ONE_NODE = "the other nodes join the restored node"
     """Without the restart, the node keeps the temporary cluster's Raft keys, and rejects nodes that join."""
-    HALF_JOINED = "a node was interrupted while it joined"
-    """Only that node restarts, as an empty node."""
     LATE_JOINER = "a node that was left out joins later"
     MISSED_KEYS = "a node missed the key change"
     STALE_NODE = "a node serves outdated data"
@@ -167,7 +168,8 @@ class Run(TypedDict, total=False):
         controls: whether the playbook can stop and start every node on its own.
         root_accessor: accessor of the generated root token that has sent the snapshot to a live cluster.
         half_initialized: the log of the first node shows that its initialization was interrupted.
-        rejoin: nodes for the repair HALF_JOINED.
+        hung: error by node, for joining nodes that did not answer their last key share.
+        rejoin: nodes without restored data that can join only as empty nodes.
         repair: name of the `Restart` that a node needs, as found after the restore.
         nodes: the nodes that the next steps use, if not all.
         raft_data, quorum: input and result of `quorum.check.check_quorum`.
@@ -200,6 +202,7 @@ class Run(TypedDict, total=False):
     safety_key_generation: str | None
     root_accessor: str
     repair: str | None
+    hung: dict[str, str]
     rejoin: list[str]
     marker_problem: str
     canary_code: str | None

@@ -19,7 +19,7 @@ from .operator import is_initialized, unseal, wait_initialized
 
 RETRY_JOIN_SECONDS = 15.0
 """Seconds that a node has to join through its own retry_join, which tries every two seconds."""
-_HAS_RAFT_STATE = "cluster already has state"
+HAS_RAFT_STATE = "cluster already has state"
 """Part of the server's answer if a node has a Raft configuration, but has never received data."""
 
 
@@ -28,7 +28,7 @@ class HalfJoinedError(VaultError):
 
     def __init__(self, urls: Sequence[str]) -> None:
         super().__init__(
-            f"Cannot join {', '.join(urls)}: the server reports '{_HAS_RAFT_STATE}', because an earlier attempt was "
+            f"Cannot join {', '.join(urls)}: the server reports '{HAS_RAFT_STATE}', because an earlier attempt was "
             "interrupted before the node received data. Stop Vault there, move its data aside, and start Vault."
         )
         self.urls = list(urls)
@@ -61,7 +61,7 @@ def join_empty_nodes(
             node.request("POST", "sys/storage/raft/join", json=_describe_leader(leader))
         except (VaultError, OSError) as error:
             problems.append(f"Cannot join {node.connection.url} through the API: {str(error).rstrip('.')}.")
-            if _HAS_RAFT_STATE in str(error) and _is_empty(node):
+            if HAS_RAFT_STATE in str(error) and _is_empty(node):
                 half_joined.append(node.connection.url)
     if half_joined:
         raise HalfJoinedError(half_joined)
@@ -85,7 +85,7 @@ def join_and_unseal(
         return unseal(client, key_shares, migrate, reset)
     except VaultError as error:
         # With a Shamir seal, the last key share completes the join.
-        if _HAS_RAFT_STATE in str(error):
+        if HAS_RAFT_STATE in str(error):
             raise HalfJoinedError([client.connection.url]) from error
         raise
 

@@ -151,6 +151,15 @@ def test_a_half_initialized_node_is_emptied_before_the_plan(changes, expected):
 
 
 @pytest.mark.parametrize(("url", "one_node", "expected"), [("b", True, True), ("a", True, False), ("b", False, False)])
-def test_only_a_node_that_joins_the_restored_node_is_stopped_or_emptied(url, one_node, expected):
-    state = make_state({"one_node": one_node, "restore": "done", "data_directories": dict.fromkeys("abc", "/data")})
-    assert (may_be_hung(state, url), can_rejoin(state, [url])) == (expected, expected)
+def test_only_a_node_that_joins_the_restored_node_is_stopped_if_it_hangs(url, one_node, expected):
+    state = make_state({"one_node": one_node, "restore": "done"})
+    assert may_be_hung(state, url) is expected
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [({}, True), ({"temporary_cluster_id": None}, False), ({"replaced_cluster_id": "live"}, False), (NO_HOSTS, False)],
+)
+def test_only_nodes_that_were_empty_are_emptied_again(changes, expected):
+    state = make_state({"temporary_cluster_id": "temporary", "data_directories": {"b": "/data"}, **changes})
+    assert can_rejoin(state, ["b"]) is expected

@@ -19,6 +19,7 @@ from ...base.files import read_regular
 from ...base.untrusted import MAX_BYTES
 from ...vault.cluster import wait_for
 from ...vault.health import read_health
+from ...vault.join import HAS_RAFT_STATE
 from ...vault.pods import restart_statefulset
 from ...vault.server_log import HALF_INITIALIZED
 from ..context import Context
@@ -204,8 +205,6 @@ def _get_reason(context: Context) -> Restart:
 def request_restart(context: Context) -> list[Operation]:
     """Ask to stop all nodes, then to start all. A node that restarts alone loses its Raft connection."""
     run, reason = context.run, _get_reason(context)
-    if reason is Restart.HALF_JOINED:
-        return _set_aside(context, run["rejoin"])
     if run["kubernetes"]:
         return []
     if not run["controls"] and not (reason is Restart.ONE_NODE and len(run["hosts"]) == len(context.nodes)):
@@ -217,9 +216,6 @@ def request_restart(context: Context) -> list[Operation]:
 def note_restart(context: Context) -> None:
     """Record the restart. Pods need no host, so they restart here."""
     reason = _get_reason(context)
-    if reason is Restart.HALF_JOINED:
-        context.record(f"Set the data of a node aside: {reason.value}", to=_check_set_aside(context))
-        return
     if context.run["kubernetes"]:
         goal = "reachable" if context.plan["seal_type"] == "shamir" else "unsealed"
         restart_statefulset(context.statefulset, context.connection, context.nodes, goal, [], 300.0)
@@ -230,3 +226,25 @@ def note_restart(context: Context) -> None:
         context.warn(f"Cannot restart the nodes. {problems}")
     else:
         context.record(f"Restart every node: {reason.value}", {"stopped": [], "restarted": True})
+
+
+def request_join_logs(context: Context) -> list[Operation]:
+    """Ask for the last error of the hung nodes. With retry_join, only the log shows why a Shamir node cannot join."""
+    return on_hosts(context, context.run["hung"], "read_log")
+
+
+def note_join_logs(context: Context) -> None:
+    """Empty the hung nodes if they were interrupted while they joined. Otherwise report their errors."""
+    if not all(HAS_RAFT_STATE in answer.get("line", "") for answer in context.answers):
+        raise RecoveryError(" ".join(context.run["hung"].values()))
+    context.run["rejoin"] = list(context.run["hung"])
+
+
+def request_rejoin(context: Context) -> list[Operation]:
+    """Ask to set the data of the nodes aside that have never received the restored data, and cannot receive it."""
+    return _set_aside(context, context.run["rejoin"])
+
+
+def note_rejoin(context: Context) -> None:
+    """Record where their data is."""
+    context.record("Set the data of the nodes aside that cannot join", to=_check_set_aside(context))

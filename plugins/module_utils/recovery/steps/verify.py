@@ -11,11 +11,19 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any
 
-from ...base.errors import Code, CustodesError, RecoveryError, VaultAuthError, VaultError, VaultMissedRestoreError
+from ...base.errors import (
+    Code,
+    CustodesError,
+    RecoveryError,
+    VaultAuthError,
+    VaultError,
+    VaultMissedRestoreError,
+    VaultUnreachableError,
+)
 from ...base.files import read_json
 from ...snapshot.chosen import ChosenSnapshot
 from ...vault.canaries import Reads, read_secrets
-from ...vault.cluster import wait_for
+from ...vault.cluster import read_cluster, wait_for
 from ...vault.join import HalfJoinedError, join_and_unseal, join_empty_nodes
 from ..context import Context
 from ..decide import can_rejoin
@@ -27,22 +35,42 @@ from ..state import Restart
 
 
 def join(context: Context) -> None:
-    """Let every node join and unseal, and wait until all serve requests. Note a node that missed the restored keys."""
-    if not context.run.get("repair"):
+    """Run `join_nodes`. If a restart or an empty data directory can repair a node, note that instead of failing."""
+    run = context.run
+    if not run.get("repair"):
         try:
-            join_again(context)
+            join_nodes(context)
         except HalfJoinedError as error:
             if not can_rejoin(context.state, error.urls):
                 raise
-            context.run["repair"], context.run["rejoin"] = Restart.HALF_JOINED.name, error.urls
+            run["rejoin"], run["hung"] = error.urls, {}
         except VaultMissedRestoreError:
             if context.plan["seal_type"] == "shamir":
                 raise
-            context.run["repair"] = Restart.MISSED_KEYS.name
+            run["repair"] = Restart.MISSED_KEYS.name
+        except VaultUnreachableError:
+            if not can_rejoin(context.state, list(run.get("hung", ()))):
+                raise
 
 
 def join_again(context: Context) -> None:
-    """Do the same as `join`, but fail if a node missed the keys."""
+    """Run `join_nodes` after a restart. Note the nodes that were down during the restore, and are now locked out.
+
+    Such a node has read the temporary cluster's ID from its own data, and has only that cluster's Raft keys.
+    """
+    try:
+        join_nodes(context)
+    except VaultMissedRestoreError:
+        nodes, temporary = read_cluster(context.pollers(context.nodes)).nodes, context.state.get("temporary_cluster_id")
+        urls = [node.url for node in nodes if node.cluster_id == temporary]
+        active = [node.url for node in nodes if node.http_status == 200]
+        if not active or set(active) & set(urls) or not can_rejoin(context.state, urls):
+            raise
+        context.run["rejoin"] = urls
+
+
+def join_nodes(context: Context) -> None:
+    """Let every node join and unseal, and wait until all serve requests."""
     timeout, shamir = context.settings.wait_timeout, context.plan["seal_type"] == "shamir"
     first, *others = nodes = context.pollers(context.nodes)
     wait_for(nodes, "reachable", timeout, 0.1)
@@ -50,7 +78,7 @@ def join_again(context: Context) -> None:
         # The first node tests the key shares, because a wrong one makes a standby hang until it is restarted.
         unseal_node(context, context.nodes[0], None)
         with ThreadPoolExecutor(16) as pool:
-            list(pool.map(lambda url: unseal_node(context, url, context.nodes[0]), context.nodes[1:]))
+            list(pool.map(lambda url: _unseal_follower(context, url), context.nodes[1:]))
     else:
         for problem in join_empty_nodes(first, others, timeout):
             context.warn(problem)
@@ -58,6 +86,14 @@ def join_again(context: Context) -> None:
     # A sealed node reports no cluster ID. Without a manifest, a later run recognizes the cluster by this entry.
     cluster_id = context.clean(next(filter(None, (node.cluster_id for node in cluster.nodes)), None))
     context.record("Unseal every node" if shamir else "Wait for every node", {"restored_cluster_id": cluster_id})
+
+
+def _unseal_follower(context: Context, url: str) -> None:
+    try:
+        unseal_node(context, url, context.nodes[0])
+    except VaultUnreachableError as error:
+        context.run.setdefault("hung", {})[url] = context.hide(error)
+        raise
 
 
 def unseal_node(context: Context, url: str, leader: str | None) -> None:
