@@ -22,7 +22,7 @@ drill: setup ## run the quarterly drill on loopback and write its report, with a
 test: setup ## unit, lint, sanity, docs, integration and molecule, side by side, with a table at the end
 	@$(LAYERS)
 
-test-all: setup ## make test, then the layers that build Go programs or need npm or Maven: integration-extra, pki and logs
+test-all: setup ## make test with the long Molecule scenarios, the tests marked extra (slow, or need Go or npm), pki and logs
 	@$(LAYERS) --all
 
 unit: setup ## the quick loop: no real servers, half a minute

@@ -5,7 +5,7 @@
 
     python tests/layers.py lint                        # one layer, with its output unchanged
     python tests/layers.py                             # the layers of `make test`, each line prefixed with its layer
-    python tests/layers.py --all                       # also those that compile something or need other registries
+    python tests/layers.py --all                       # those of `make test-all`, with the long Molecule scenarios
     python tests/layers.py --parallel unit-1 unit-2    # these layers, in the same way
 
 The table shows the wall time and the CPU time of each layer.
@@ -80,10 +80,10 @@ def _first_half() -> list[str]:
     return [f"tests/{name}" for name in FIRST_HALF]
 
 
-def _integration(marked: str, workers: int) -> list[Command]:
+def _integration(marked: str, workers: int, *options: str) -> list[Command]:
     # The tests mostly wait for servers. One worker runs a whole file, because of its fixtures.
     xdist = [f"--numprocesses={workers}", "--dist=loadfile", "--no-loadscope-reorder"]
-    return [[*PYTEST, "--verbose", *xdist, "tests/integration", f"--ignore={DRILLS}", "-m", marked]]
+    return [[*PYTEST, "--verbose", *xdist, "tests/integration", *options, "-m", marked]]
 
 
 def _molecule(layer: str) -> list[Command]:
@@ -99,10 +99,11 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "lint": _lint,
     "docs": lambda: [[PYTHON, "-m", "tools.docs"], [*PYTEST, "tests/docsite"]],
     "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
-    "integration": lambda: _integration("not (vault or extra)", 4),
+    "integration": lambda: _integration("not (vault or extra)", 4, f"--ignore={DRILLS}"),
     "integration-vault": lambda: _integration("(vault or both_products) and not extra", 2),
-    "integration-extra": lambda: _integration("extra", 2),
-    "drills": lambda: [[*PYTEST, "--verbose", DRILLS]],
+    "integration-extra": lambda: _integration("extra and not vault", 2),
+    "integration-extra-vault": lambda: _integration("extra and (vault or both_products)", 1),
+    "drills": lambda: [[*PYTEST, "--verbose", DRILLS, "-m", "not (vault or extra)"]],
     "molecule": lambda: _molecule("molecule"),
     "molecule-alerts": lambda: _molecule("molecule-alerts"),
     "molecule-vault": lambda: _molecule("molecule-vault"),
@@ -117,6 +118,7 @@ SERVERS = {
     "integration": "openbao",
     "integration-vault": "vault",
     "integration-extra": "openbao",
+    "integration-extra-vault": "vault",
     "drills": "openbao",
     "molecule-vault": "vault",
     "pki": "openbao",
@@ -126,14 +128,17 @@ SERVERS = {
 """Server that each layer uses, see `lab.binaries.server`."""
 
 PORT_RANGES = {
-    "integration": 0,
-    "integration-vault": 4,
-    "drills": 6,
-    "molecule": 7,
-    "molecule-alerts": 8,
-    "molecule-vault": 9,
+    **dict.fromkeys(("integration", "logs"), 0),
+    **dict.fromkeys(("integration-vault", "integration-extra"), 4),
+    "integration-extra-vault": 6,
+    "pki": 7,
+    **dict.fromkeys(("molecule-alerts", "drills"), 8),
+    **dict.fromkeys(("molecule-vault", "molecule"), 9),
 }
-"""Number of the first port range of each layer, see `lab.processes`. The other layers use range 10."""
+"""Number of the first port range of each layer, see `lab.processes`. The other layers use range 10.
+
+Each xdist worker takes one range. Only the layers of one lane share ranges.
+"""
 
 # There are more lanes than cores, because a lane often waits for servers and hosts. Even more lanes would be slower:
 # idle servers use CPU time for as long as their test runs. Layers that need only CPU time run with nice, see
@@ -146,14 +151,24 @@ LANES: list[list[str]] = [
     ["lint"],
     ["sanity", "docs"],
 ]
-EXTRA_LANES = [["integration-extra", "pki", "logs"]]
-"""The layers that `make test-all` runs after those, because their builds would starve the servers of the others."""
+# The lanes of `make test-all`. pki takes longest and mostly waits, so it starts first. Each other extra layer starts
+# when its lane has nothing else to do.
+ALL_LANES: list[list[str]] = [
+    ["pki"],
+    ["integration", "logs"],
+    ["molecule-alerts", "drills"],
+    ["molecule-vault", "molecule"],
+    ["unit-all", "integration-vault", "integration-extra"],
+    ["lint", "integration-extra-vault"],
+    ["sanity", "docs"],
+]
 LOW_PRIORITY = {"lint", "sanity"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
 NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 10 "$@"', "sh"]
 PYTEST_LAYERS = {
     *("unit-1", "unit-2", "unit-all"),
-    *("integration", "integration-vault", "integration-extra", "drills", "pki", "month", "kubernetes", "logs"),
+    *("integration", "integration-vault", "integration-extra", "integration-extra-vault"),
+    *("drills", "pki", "month", "kubernetes", "logs"),
 }
 
 
@@ -322,21 +337,20 @@ def run_named(runner: Runner, layers: list[str]) -> bool:
     return all(runner.run(layer, marked=False).result == "ok" for layer in layers)
 
 
-def run_lanes(runner: Runner, *stages: list[list[str]]) -> bool:
-    """Run the lanes of each stage side by side and print the table. Return True if all layers passed."""
+def run_lanes(runner: Runner, lanes: list[list[str]]) -> bool:
+    """Run the lanes side by side and print the table. Return True if all layers passed."""
     started = time.monotonic()
-    outcomes = {layer: Outcome(layer, "not run") for lanes in stages for layers in lanes for layer in layers}
+    outcomes = {layer: Outcome(layer, "not run") for layers in lanes for layer in layers}
 
     def lane(layers: list[str]) -> None:
         for layer in layers:
             outcomes[layer] = runner.run(layer, marked=True)
 
-    for lanes in stages:
-        threads = [threading.Thread(target=lane, args=(layers,), daemon=True) for layers in lanes]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
+    threads = [threading.Thread(target=lane, args=(layers,), daemon=True) for layers in lanes]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
 
     ordered = [outcomes[layer] for layer in LAYERS if layer in outcomes]
     for outcome in ordered:
@@ -344,18 +358,18 @@ def run_lanes(runner: Runner, *stages: list[list[str]]) -> bool:
             print(
                 f"\n===== {outcome.layer}: {outcome.result}, its whole output =====\n{''.join(outcome.output)}", end=""
             )
-    print(f"\n{'layer':<17} {'result':<8} {'seconds':>8} {'CPU min':>8}  summary")
+    print(f"\n{'layer':<23} {'result':<8} {'seconds':>8} {'CPU min':>8}  summary")
     for outcome in ordered:
         timings = f"{outcome.seconds:>8.1f} {outcome.cpu / 60:>8.1f}"
-        print(f"{outcome.layer:<17} {outcome.result:<8} {timings}  {outcome.summary()}".rstrip())
+        print(f"{outcome.layer:<23} {outcome.result:<8} {timings}  {outcome.summary()}".rstrip())
     cpu = sum(outcome.cpu for outcome in ordered)
     skipped = sum(outcome.skipped() for outcome in ordered)
     print(
-        f"{'total':<17} {'':<8} {time.monotonic() - started:>8.1f} {cpu / 60:>8.1f}  {skipped} skipped"
+        f"{'total':<23} {'':<8} {time.monotonic() - started:>8.1f} {cpu / 60:>8.1f}  {skipped} skipped"
         + (" (reasons above)" if skipped else "")
     )
     if "integration-vault" in outcomes and (remedy := missing_vault()):
-        print(f"The tests of integration-vault and molecule-vault were skipped: {remedy}")
+        print(f"The tests that need HashiCorp Vault were skipped: {remedy}")
     for outcome in ordered:
         if outcome.result != "ok":
             print(f"{outcome.layer}, its last failures:\n{''.join(outcome.reasons()).strip()}")
@@ -373,14 +387,16 @@ def main(arguments: list[str]) -> int:
     # children would inherit that. Tests could then not be interrupted, and would not stop their servers.
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, signal.default_int_handler)
+    lanes = LANES
+    if "--all" in arguments:
+        os.environ["LAB_EXTRA"] = "1"
+        lanes = ALL_LANES
     runner = Runner()
     try:
         if names and "--parallel" not in arguments:
             passed = run_named(runner, names)
-        elif "--all" in arguments:
-            passed = run_lanes(runner, LANES, EXTRA_LANES)
         else:
-            passed = run_lanes(runner, [[name] for name in names] or LANES)
+            passed = run_lanes(runner, [[name] for name in names] or lanes)
     except KeyboardInterrupt:
         print("\nstopping all layers ...", file=sys.stderr, flush=True)
         runner.stop()
