@@ -94,6 +94,8 @@ def _create_cluster(context: Context, first: VaultClient, shares: int) -> None:
             # The node has refused the request, so its data may have another source.
             context.save({"init_shares": None})
             raise
+    # If ansible-playbook was killed meanwhile, the file may now have the keys of the next run.
+    upload.check_lock(context.run["lock"])
 
 
 def take_safety_snapshot(context: Context) -> None:
