@@ -33,51 +33,39 @@
     - name: Run the recovery
       block:
         - name: Step 1 - Read the Raft data of every node
-          ansible.builtin.include_role:
+          ansible.builtin.import_role:
             name: custodes.security_dr.vault_quorum
             tasks_from: begin
 
         - name: Step 2 - Check that the quorum is lost and plan the recovery
-          ansible.builtin.include_role:
+          ansible.builtin.import_role:
             name: custodes.security_dr.vault_quorum
-            tasks_from: step
-          vars:
-            vault_quorum_step: 2
+            tasks_from: plan
 
         - name: Step 3 - Move the data of the lost nodes aside
-          ansible.builtin.include_role:
+          ansible.builtin.import_role:
             name: custodes.security_dr.vault_quorum
-            tasks_from: step
-          vars:
-            vault_quorum_step: 3
+            tasks_from: reset
 
         - name: Step 4 - Create a cluster of the survivors
-          ansible.builtin.include_role:
+          ansible.builtin.import_role:
             name: custodes.security_dr.vault_quorum
-            tasks_from: step
-          vars:
-            vault_quorum_step: 4
+            tasks_from: create
 
         - name: Step 5 - Wait for the survivors, and rejoin the lost nodes
-          ansible.builtin.include_role:
+          ansible.builtin.import_role:
             name: custodes.security_dr.vault_quorum
-            tasks_from: step
-          vars:
-            vault_quorum_step: 5
+            tasks_from: rejoin
 
         - name: Step 6 - Read the canaries and wait until the cluster is fault-tolerant
-          ansible.builtin.include_role:
+          ansible.builtin.import_role:
             name: custodes.security_dr.vault_quorum
-            tasks_from: step
-          vars:
-            vault_quorum_step: 6
+            tasks_from: verify
 
         - name: Step 7 - Write the recovery record
-          ansible.builtin.include_role:
+          ansible.builtin.import_role:
             name: custodes.security_dr.vault_quorum
-            tasks_from: step
-          vars:
-            vault_quorum_step: 7
+            tasks_from: finish
 
       always:
         - name: Unlock the nodes

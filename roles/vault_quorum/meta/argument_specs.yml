@@ -10,7 +10,7 @@ argument_specs:
     short_description: Start a quorum recovery and read the Raft data of every node
     description:
       - The first step. C(playbooks/recover_vault_quorum.yml)
-        then runs C(step) for each C(vault_quorum_step) from 2 to 7, and C(unlock).
+        then runs C(plan), C(reset), C(create), C(rejoin), C(verify), C(finish) and C(unlock).
       - C(vault_recovery_ca_cert), C(vault_recovery_key_shares), C(vault_recovery_auth), C(vault_recovery_canaries) and
         the other verification options belong to the C(vault_recovery) role.
     options:

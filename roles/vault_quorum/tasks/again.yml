@@ -1,11 +1,11 @@
 ---
 - name: Perform the request of the step
-  ansible.builtin.include_tasks: "{{ vault_quorum_result.request.task }}.yml"
+  ansible.builtin.import_tasks: on_hosts.yml
 
 - name: Continue the step
   custodes.security_dr.vault_recovery_step:
     options: "{{ __vault_quorum_options }}"
-    previous: "{{ vault_quorum_result }}"
+    previous: "{{ vault_quorum_result | default({}) }}"
     answers: "{{ __vault_quorum_answers.results | default([]) }}"
   register: vault_quorum_result
 

@@ -5,3 +5,11 @@
     echo: false
   no_log: true
   register: __vault_quorum_prompt
+
+- name: Count the key shares
+  custodes.security_dr.vault_recovery_step:
+    through: 2
+    options: "{{ __vault_quorum_options }}"
+    previous: "{{ vault_quorum_result | default({}) }}"
+    answers: "{{ __vault_quorum_answers.results | default([]) }}"
+  register: vault_quorum_result

@@ -1,10 +1,9 @@
 ---
-- name: Start the recovery
+- name: Step 1 - Read the Raft data of every node
   custodes.security_dr.vault_recovery_step:
     through: 1
     options: "{{ __vault_quorum_options }}"
   register: vault_quorum_result
 
-- name: Continue step 1 if it needs the hosts
-  ansible.builtin.include_tasks: again.yml
-  when: vault_quorum_result.again
+- name: Read the Raft data
+  ansible.builtin.import_tasks: on_hosts.yml

@@ -1,11 +1,12 @@
 ---
-- name: Continue the recovery
+- name: Step 5 - Wait for the survivors, and rejoin the lost nodes
   custodes.security_dr.vault_recovery_step:
-    through: "{{ vault_quorum_step }}"
+    through: 5
     options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"
+    answers: "{{ __vault_quorum_answers.results | default([]) }}"
   register: vault_quorum_result
 
-- name: Continue the step if it needs the operator or the hosts
+- name: Continue step 5 if it needs the hosts
   ansible.builtin.include_tasks: again.yml
   when: vault_quorum_result.again

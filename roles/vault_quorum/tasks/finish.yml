@@ -1,0 +1,8 @@
+---
+- name: Step 7 - Write the recovery record
+  custodes.security_dr.vault_recovery_step:
+    through: 7
+    options: "{{ __vault_quorum_options }}"
+    previous: "{{ vault_quorum_result | default({}) }}"
+    answers: "{{ __vault_quorum_answers.results | default([]) }}"
+  register: vault_quorum_result
