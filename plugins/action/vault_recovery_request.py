@@ -13,7 +13,9 @@ from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action import hidden_command
+from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 
 _DATA = {"path": "data_path"}
 _BACKUP = {**_DATA, "wait_timeout": "stop_timeout"}
@@ -30,6 +32,7 @@ _MODULES: dict[str, tuple[str, dict[str, str]]] = {
 """The module of an operation, and the host's setting for each option that the operation does not set."""
 _OPEN_SECONDS = 30.0
 """Seconds for Vault to open its database after its start command has returned."""
+_MAX_OUTPUT_LENGTH = 500
 SPEC: dict[str, dict[str, Any]] = {
     "name": {"type": "str", "required": True, "choices": [*_MODULES, "await_data", "stop", "start", "unlock"]},
     "options": {"type": "dict", "default": {}},
@@ -61,9 +64,12 @@ class ActionModule(hidden_command.ActionModule):
             key: value for key, value in result.items() if key not in ("failed", "msg", "exception", "unreachable")
         }
         if result.get("failed") or result.get("unreachable"):
-            answer["error"] = str(result.get("msg") or "no message")
+            answer["error"] = _explain(result, host)
             answer["host_unreachable"] = bool(result.get("unreachable"))
-        return {**answer, "failed": False, "changed": bool(result.get("changed")) and not self._task.check_mode}
+            target = self._task.delegate_to or (task_vars or {}).get("inventory_hostname")
+            Display().warning(f"The operation '{name}' FAILED on {target}: {answer['error']}")
+        changed = bool(result.get("changed")) and "error" not in answer and not self._task.check_mode
+        return {**answer, "failed": False, "changed": changed}
 
     def _perform(
         self, name: str, options: dict[str, Any], host: dict[str, Any], task_vars: dict[str, Any] | None
@@ -80,7 +86,7 @@ class ActionModule(hidden_command.ActionModule):
         if name == "unlock":
             # The file has the ID of this recovery as its name, so this cannot remove the lock of another recovery.
             lock, file = (shlex.quote(path) for path in (host["lock_path"], f"{host['lock_path']}/{options['id']}"))
-            return self.run_hidden(f"rm -f {file} && rmdir {lock}")
+            return self.run_hidden(f"rm -f {file} && if [ -d {lock} ]; then rmdir {lock}; fi")
         extra = {"stop_problem": self._check_stop(str(host["stop_command"]).strip())} if name == "inspect" else {}
         if name == "read_log":
             journal = f"journalctl --quiet --output=cat --lines=5000 --unit={shlex.quote(host['service'])}"
@@ -101,3 +107,13 @@ class ActionModule(hidden_command.ActionModule):
             return "vault_recovery_stop_command is empty."
         unit = re.fullmatch(r"systemctl stop (\w[\w@.-]*)", command)
         return str(self.run_hidden(_CHECK_UNIT.format(unit=unit[1]) if unit else "true").get("msg", ""))
+
+
+def _explain(result: dict[str, Any], host: dict[str, Any]) -> str:
+    """Return the message of a failed operation. If a module could not run, only its output has the cause."""
+    # If SSH allocates a terminal, the errors are in stdout.
+    output = "\n".join(str(result.get(name) or "") for name in ("module_stdout", "module_stderr"))
+    options = {"command": host.get("log_command") or ""}
+    message = hide_secrets(str(result.get("msg") or "no message"), options)
+    cause = " ".join(hide_secrets(output, options).split())[-_MAX_OUTPUT_LENGTH:]
+    return f"{message.rstrip('.')}. The host printed: {cause}" if cause else message

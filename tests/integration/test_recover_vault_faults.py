@@ -103,7 +103,7 @@ def test_shamir_recovery_without_inventory(shamir, tmp_path):
     finished = recovery.run()
     assert finished.rc == 0, finished.output
     assert_recovered(shamir)
-    assert (finished.record["redundant"], finished.details("forced")) == (True, [True])
+    assert (finished.record["redundant"], finished.details("forced")) == (True, [True, True])
     space = next(check for check in finished.record["checks"] if check["name"] == "free space on every node")
     assert space["result"] == "not checked"
 

@@ -66,10 +66,11 @@ def lock_cluster(
         # Use a short timeout, because the bucket may be lost too. A recovery that reads its snapshot from a directory
         # must not wait for the bucket.
         store = {**store, "timeout": 5, "retries": 0}
-    problems = [
-        (f"{result['item']}: {result.get('problem') or result.get('msg') or 'no response'}") for result in results
-    ]
-    reasons = [] if nodes_locked else problems[:1] or ["none of the nodes is in the inventory group 'vault'"]
+    failed: dict[str, list[str]] = {}
+    for result in results:
+        failed.setdefault(result.get("problem") or result.get("msg") or "no response", []).append(str(result["item"]))
+    problems = [f"{', '.join(names)}: {problem}" for problem, names in failed.items()]
+    reasons = [] if nodes_locked else problems or ["none of the nodes is in the inventory group 'vault'"]
     try:
         if store.get("path") and not os.path.isdir(store["path"]):
             # The path may be a typo, and writing the lock would create that directory.

@@ -211,17 +211,13 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     actions = record["required_actions"]
     caveat = ", ACTION REQUIRED" if actions else ", not fully checked" if record["postcheck"]["unchecked"] else ""
     status = record["status"] + (caveat if record["status"] == RECOVERED else "")
-    rows = [
-        ("Status", status + (f": {record['problem']}" if record["problem"] else "")),
-        (
-            "Snapshot",
-            f"{snapshot['path']}, taken {snapshot['taken_at'] or 'at an unknown time'}"
-            if snapshot["path"]
-            else "no snapshot was chosen",
-        ),
-        ("Age of the snapshot (RPO)", _format_measurement(record, "rpo")),
-        ("Recovery time (RTO)", _format_measurement(record, "rto")),
-    ]
+    rows = [("Status", status + (f": {record['problem']}" if record["problem"] else ""))]
+    # Only a quorum recovery succeeds without a snapshot.
+    if snapshot["path"] or record["status"] != RECOVERED:
+        chosen = f"{snapshot['path']}, taken {snapshot['taken_at'] or 'at an unknown time'}"
+        rows.append(("Snapshot", chosen if snapshot["path"] else "no snapshot was chosen"))
+        rows.append(("Age of the snapshot (RPO)", _format_measurement(record, "rpo")))
+    rows.append(("Recovery time (RTO)", _format_measurement(record, "rto")))
     not_tolerant = ": ".join(["NO", *(step["detail"]["problem"] for step in _find_problem_steps(record)[-1:])])
     redundant = {None: "not known", True: "yes", False: not_tolerant}[record["redundant"]]
     rows.append(("Tolerates the loss of a node", redundant))
@@ -244,12 +240,18 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
 
 
 def summary_lines(record: RecoveryRecord) -> list[str]:
-    """Return the record as a table for the terminal."""
+    """Return the table of the steps and the result, for the terminal."""
     width = max([42, *(len(step["name"]) for step in record["steps"])])
     lines = [f"{'Step':<{width}} {'seconds':>8}"]
     for step in record["steps"]:
         name = step["name"] if record["runs"] == 1 else f"{step['name']} (run {step['run']})"
-        lines.append(f"{name:<{width}} {step['seconds']:>8.1f}")
+        lines.append(escape_line(" ".join(f"{name:<{width}} {step['seconds']:>8.1f}".splitlines())))
+    return [*lines, *result_lines(record)]
+
+
+def result_lines(record: RecoveryRecord) -> list[str]:
+    """Return the canaries and the verdicts, for the terminal."""
+    lines = []
     for path in dict.fromkeys(secret["path"] for secret in record["secrets"]):
         reads = [secret for secret in record["secrets"] if secret["path"] == path]
         if nodes := ", ".join(secret["node"] for secret in reads if secret["readable"]):

@@ -176,6 +176,7 @@ class Run(TypedDict, total=False):
         started: hosts of the lost nodes that this run has started.
         stray: ``host`` and ``problems`` of a lost node that has not opened its empty directory.
         voter_problem: why a planned voter was not promoted.
+        voters: number of voters that autopilot has reported at the end.
     """
 
     step: str
@@ -213,6 +214,7 @@ class Run(TypedDict, total=False):
     started: list[str]
     stray: dict[str, str]
     voter_problem: str
+    voters: int
 
 
 class State(TypedDict, total=False):

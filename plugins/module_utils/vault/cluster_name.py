@@ -41,7 +41,8 @@ def list_stale_names(nodes: Sequence[NodeHealth]) -> list[str]:
         return []
     message = (
         f"The nodes report different cluster names ({', '.join(sorted(names))}), so new snapshots can get the wrong "
-        "name. Restart Vault on all nodes simultaneously."
+        "name. Restart Vault on all nodes simultaneously. With a Shamir seal, you need the key shares again after "
+        "that restart."
     )
     return [message]
 

@@ -1,5 +1,5 @@
 ---
-- name: "On the hosts: {{ vault_recovery_result.request.title | default('skipped') }}"
+- name: "On the hosts: {{ vault_recovery_result.request.title | default('skipped', true) }}"
   custodes.security_dr.vault_recovery_request:
     name: "{{ item.name }}"
     options: "{{ item.options }}"

@@ -155,7 +155,7 @@ class TestSummary:
                 "Tolerates the loss of a node: NO: 2 voters",
             ),
             ({"redundant": None}, "Tolerates the loss of a node: not known"),
-            ({"snapshot": None}, "Snapshot: no snapshot was chosen"),
+            ({"status": FAILED, "snapshot": None}, "Snapshot: no snapshot was chosen"),
             (
                 {"snapshot": None, "chosen": {"path": "/c", "taken_at": "2026-11-24T02:00:00+00:00"}},
                 "Snapshot: /c, taken 2026-11-24T02:00:00+00:00",
@@ -214,6 +214,5 @@ class TestMarkdown:
         assert page.endswith("|\n")
 
     def test_recovery_without_steps(self) -> None:
-        assert "| Snapshot | no snapshot was chosen |" in markdown(
-            make_record(snapshot=None, steps=[], secrets=[], checks=[])
-        )
+        page = markdown(make_record(snapshot=None, steps=[], secrets=[], checks=[]))
+        assert ("RTO" in page, "Snapshot" in page, "RPO" in page) == (True, False, False)

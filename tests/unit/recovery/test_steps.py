@@ -136,6 +136,14 @@ def test_record_says_whether_the_restore_needed_force(replacing, seal, answers, 
     assert replacing.state["steps"][-1]["detail"]["forced"] is forces[-1]
 
 
+@pytest.mark.parametrize(("seal", "forced"), [("shamir", True), ("awskms", None)])
+def test_journal_has_the_force_before_the_upload(replacing, seal, forced):
+    replacing.plan["seal_type"], restore.upload.restore.side_effect = seal, KeyboardInterrupt
+    with pytest.raises(KeyboardInterrupt):
+        restore.restore(replacing)
+    assert replacing.state["steps"][-1]["detail"].get("forced") is forced
+
+
 @pytest.mark.parametrize(
     ("seal", "error", "state"),
     [

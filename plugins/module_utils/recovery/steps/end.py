@@ -18,7 +18,7 @@ from ..context import Context
 from ..diagnosis import explain_failure
 from ..process import Recovery, write_metrics
 from ..quorum.decide import TITLES as QUORUM_TITLES
-from ..report import FAILED, RECOVERED, RunResult
+from ..report import FAILED, RECOVERED, RunResult, result_lines
 from ..state import TITLES, Failure, Operation, Step
 from .hosts import on_hosts
 
@@ -79,7 +79,7 @@ def finish(context: Context) -> None:
     """Write and show the record of a successful recovery."""
     result = _end(context, RECOVERED)
     context.outcome["record"] = result["record"]
-    context.say([*result["summary"], f"Record: {result['record_files'][-1]} (also .json and .md)"])
+    context.say([*result_lines(result["record"]), f"Record: {result['record_files'][-1]} (also .json and .md)"])
 
 
 def discard(context: Context) -> None:

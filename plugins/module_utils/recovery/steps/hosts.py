@@ -177,7 +177,9 @@ def note_stop(context: Context) -> None:
         context.run["controls"] = False
         if stopped or needs_restart(context):
             raise refuse_without_restart(problem)
-        context.warn(f"{problem} The playbook restores on all nodes instead, and cannot restart them.")
+        problem += " The playbook restores on all nodes instead, and cannot restart them."
+        context.warn(problem)
+        context.record("The other nodes did not stop", problem=context.hide(problem))
     elif context.answers:
         context.record("Stop the other nodes")
 

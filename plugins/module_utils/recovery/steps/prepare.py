@@ -112,6 +112,7 @@ def lock(context: Context) -> None:
     run["store_locked"] = result["store"]
     for warning in result.get("warnings", ()):
         context.warn(warning)
+        context.record("The lock is incomplete", warning=context.hide(warning))
 
 
 def plan(context: Context) -> None:

@@ -267,5 +267,10 @@ def promote(context: Context) -> None:
 
 def note_absent(context: Context) -> None:
     """Record the lost nodes that have not joined. The summary shows only the last problem, so repeat the other."""
-    problems = [*context.run["quorum"]["follow_ups"], context.run.get("voter_problem", "")]
+    run, found = context.run, context.run["quorum"]
+    absent = ", ".join(name for name in found["lost"] if name not in found["to_rejoin"])
+    # Without an answer from autopilot, only the voters in peers.json are certain.
+    voters = run.get("voters") or f"at least {sum(not peer['non_voter'] for peer in found['peers'])}"
+    problem = f"Voters left: {voters}. Replace these nodes, and never start them with their old data: {absent}."
+    problems = [problem, run.get("voter_problem", "")]
     context.record("Lost nodes have not joined", {"redundant": False}, problem=" ".join(filter(None, problems)))

@@ -152,6 +152,7 @@ def restore(context: Context) -> None:
                 "one_node": bool(state.get("stopped")),
                 "restarted": False,
             },
+            **({"forced": True} if _is_shamir(context) else {}),
         )
         context.say(["Restoring the snapshot. The leader may need minutes to load it. Do not interrupt the playbook."])
         try:

@@ -261,6 +261,7 @@ def wait_redundant(context: Context) -> None:
             nodes = [client.for_node(url) for url in context.nodes]
             autopilot = wait_for(nodes, "redundant", timeout).autopilot or {}
         redundant, voters = bool(autopilot.get("failure_tolerance")), len(autopilot.get("voters", ()))
+        context.run["voters"] = voters
         problem = "" if redundant else f"the number of voters is {voters}, and three are needed"
     except VaultError as error:
         # A node without the restored keys forwards reads, but it can never become the leader.

@@ -1,0 +1,81 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test what the terminal and the record show of a recovery. The hosts and the nodes are simulated."""
+
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_request
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary_lines
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Node
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import end, hosts, prepare, quorum
+from unit.recovery.test_report import make_record
+from unit.vault.fake import URL
+
+
+@pytest.mark.parametrize("stream", ["msg", "module_stdout", "module_stderr"])
+def test_failed_operation_is_shown_with_its_host_and_cause(monkeypatch, stream):
+    args = {"name": "read_data", "host": {"log_command": "logs --token=Sesame1234"}}
+    task = SimpleNamespace(args=args, check_mode=False, async_val=0, delegate_to="vault-2")
+    connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))
+    plugin = vault_recovery_request.ActionModule(task, connection, *[None] * 4)
+    result = {"failed": True, "changed": True, "msg": "No JSON", stream: "python3: not found\nSesame1234"}
+    monkeypatch.setattr(plugin, "_execute_module", Mock(return_value=result))
+    monkeypatch.setattr(vault_recovery_request, "Display", display := Mock())
+    answer = plugin.run(task_vars={})
+    (warning,) = display().warning.call_args.args
+    assert (answer["failed"], answer["changed"]) == (False, False)
+    assert "python3: not found" in answer["error"]
+    assert ("vault-2" in warning, answer["error"] in warning, "Sesame1234" in warning) == (True, True, False)
+
+
+def test_record_names_every_host_of_an_incomplete_lock(start):
+    context = start()
+    context.run["locks"] = [{"item": f"vault-{n}", "msg": msg} for n, msg in enumerate(["no SSH", "no SSH", "full"])]
+    prepare.lock(context)
+    warning = context.state["steps"][-1]["detail"]["warning"]
+    assert [warning.count(text) for text in ("vault-0", "vault-1", "vault-2", "no SSH", "full")] == [1] * 5
+
+
+def test_record_has_the_stop_command_that_failed(start, monkeypatch):
+    context = start(nodes=[URL, "https://b"])
+    context.run["plan"], context.state["stopped"] = {"standby_reads": False}, ["https://b"]
+    context.answers = [{"item": {"host": "b", "name": "stop"}, "error": "no such unit"}]
+    monkeypatch.setattr(context, "observe", lambda: {"https://b": Node(up=True)})
+    hosts.note_stop(context)
+    assert (context.run["controls"], context.state["stopped"]) == (False, [])
+    assert "no such unit" in context.state["steps"][-1]["detail"]["problem"]
+
+
+def test_terminal_has_the_result_without_the_steps(start, monkeypatch, capsys):
+    record = make_record()
+    result = {"record": record, "summary": summary_lines(record), "record_files": ["a.html"]}
+    monkeypatch.setattr(end, "_end", Mock(return_value=result))
+    end.finish(start())
+    output = capsys.readouterr().out
+    assert ("Status: recovered" in output, record["steps"][0]["name"] in output) == (True, False)
+
+
+@pytest.mark.parametrize(("known", "count"), [({"voters": 2}, "2"), ({}, "at least 1")])
+def test_absent_nodes_are_named_once_with_the_number_of_voters(start, known, count):
+    context = start()
+    plan = {"lost": ["v2", "v3", "v4"], "to_rejoin": ["v2"], "peers": [{"non_voter": False}, {"non_voter": True}]}
+    context.run.update(quorum=plan, **known)
+    quorum.note_absent(context)
+    problem = context.state["steps"][-1]["detail"]["problem"]
+    assert [problem.count(text) for text in (f": {count}.", "v2", "v3", "v4", "old data")] == [1, 0, 1, 1, 1]
+
+
+def test_step_2_repeats_the_request_for_the_age_key(start):
+    context = start()
+    context.run["asks_age_key"] = True
+    for through in (1, 2):
+        result = procedure.advance(context, through)
+        assert (result["again"], result["request"]["task"], result["request"]["operations"]) == (
+            True,
+            "ask_age_key",
+            [],
+        )
