@@ -41,6 +41,15 @@ _FAST_TIMINGS = {
 }
 
 
+def _autopilot_every(interval: str) -> dict[str, str]:
+    """Return the settings that make both timers of autopilot expire together.
+
+    Vault deadlocks if either timer expires while a restore stops autopilot (docs/reference/limitations.md). A single
+    node needs no timer. A cluster needs them to promote its nodes, so there the deadlock only becomes unlikely.
+    """
+    return {"autopilot_reconcile_interval": interval, "autopilot_update_interval": interval}
+
+
 class _FastAdapter(HTTPAdapter):
     """The default adapter with a cheap key exchange."""
 
@@ -309,10 +318,17 @@ class VaultCluster:
         return (node or self.leader()).client(token or self.root_token)
 
     def destroy(self) -> None:
-        """Kill all nodes and delete their data. Configuration and certificates are kept."""
+        """Kill all nodes and delete their data. Configuration and certificates are kept.
+
+        A restore usually follows, so autopilot is slower from now on if the server is Vault.
+        """
         _run_in_parallel(self.nodes, VaultNode.kill)
         for node in self.nodes:
             shutil.rmtree(node.data, ignore_errors=True)
+            if self.server.product == "Vault" and len(self.nodes) > 1:
+                config = json.loads(node.config_file.read_text())
+                config["storage"]["raft"].update(_autopilot_every("5s"))
+                node.config_file.write_text(json.dumps(config))
         self.root_token, self.keys, self.threshold = "", [], 0
         self.root_token_file.unlink(missing_ok=True)
 
@@ -351,6 +367,7 @@ class VaultCluster:
                     "path": str(node.data),
                     "node_id": node.name,
                     **_FAST_TIMINGS,
+                    **(_autopilot_every("1h") if self.server.product == "Vault" and not join else {}),
                     # Vault does not start with an empty list.
                     **({"retry_join": join} if join else {}),
                 }
