@@ -9,6 +9,8 @@ import json
 import os
 import shutil
 import signal
+import subprocess
+import sys
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime, timezone
@@ -22,8 +24,10 @@ from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.binaries import vault_binary
+from lab.pki import write_private
 from lab.playbook import Finished, Origin, Playbook, make_origin, take_snapshot
 from lab.processes import free_port, wait_for
+from lab.recovery import Recovery
 from lab.vault import audit_stanza
 
 AUDIT_HCL = 'audit "file" "main" { description = "lab", options { file_path = "%s/audit.log" } }'
@@ -149,26 +153,27 @@ def test_a_missing_canary_creates_no_escrow_snapshot(options: dict[str, Any], an
     assert_nothing_left(options)
 
 
-def kill_the_module(origin: Origin, options: dict[str, Any], number: signal.Signals) -> None:
-    """Start the playbook, and send the signal to its module while an ephemeral node runs."""
-    run = playbook(origin, options).start()
-    wait_for("an ephemeral node runs", lambda: bool(find_vault_pids(options["work_directory"])))
-    [vault] = find_vault_pids(options["work_directory"])
-    module = int(Path(f"/proc/{vault}/stat").read_text().rpartition(")")[2].split()[1])
-    os.kill(module, number)
-    assert run.finish().rc != 0
+def kill_the_module(options: dict[str, Any], number: signal.Signals) -> None:
+    """Start the module, and send the signal to it while an ephemeral node runs."""
+    arguments = Path(options["work_directory"]).with_name("arguments.json")
+    write_private(arguments, json.dumps({"ANSIBLE_MODULE_ARGS": options}).encode())
+    name = "ansible_collections.custodes.security_dr.plugins.modules.vault_escrow_snapshot"
+    with subprocess.Popen([sys.executable, "-m", name, arguments], stdout=subprocess.DEVNULL) as module:
+        wait_for("an ephemeral node runs", lambda: bool(find_vault_pids(options["work_directory"])))
+        module.send_signal(number)
+    assert module.returncode != 0
 
 
-def test_a_terminated_run_leaves_no_process_and_no_data(origin: Origin, options: dict[str, Any]) -> None:
-    kill_the_module(origin, options, signal.SIGTERM)
+def test_a_terminated_run_leaves_no_process_and_no_data(options: dict[str, Any]) -> None:
+    kill_the_module(options, signal.SIGTERM)
     assert_nothing_left(options)
 
 
 def test_a_run_with_too_few_key_shares_creates_nothing_and_removes_the_data_of_a_killed_run(
     origin: Origin, options: dict[str, Any], ansible: Ansible
 ) -> None:
-    kill_the_module(origin, options, signal.SIGKILL)
-    assert find_vault_pids(options["work_directory"]) == []
+    kill_the_module(options, signal.SIGKILL)
+    wait_for("the node has ended with the module", lambda: not find_vault_pids(options["work_directory"]))
     assert len(list(Path(options["work_directory"]).iterdir())) == 1
     result = ansible.one("vault_escrow_snapshot", **{**options, "key_shares": list(origin.keys[:1])})
     assert result["msg"].startswith("Migrate the seal to Shamir: 1 key shares were given, but 2 are needed.")
@@ -253,18 +258,12 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
         json.dumps({**read_manifest(origin.snapshot), "name": newer.name, "taken_at": now.isoformat()})
     )
     assert "you need an escrow snapshot, and this snapshot is not one" in preflight_refusal(ansible, shamir, escrow)
-    recovery = Playbook(
-        {
-            "vault_recovery_snapshot": str(escrow),
-            "vault_recovery_seal": "shamir",
-            "vault_recovery_directory": str(tmp_path / "recovery"),
-            "vault_recovery_key_shares": options["key_shares"],
-            "vault_recovery_auth": {} if shamir.server.product == "Vault" else {"token": origin.root_token},
-            "vault_recovery_canaries": options["canaries"],
-            "vault_recovery_redundancy_timeout": 0,
-        },
-        tmp_path / "recovery",
-        lab.inventory(shamir),
+    recovery = Recovery.of(
+        replace(origin, cluster=shamir, inventory=lab.inventory(shamir)),
+        tmp_path,
+        snapshot=str(escrow),
+        seal="shamir",
+        auth={} if shamir.server.product == "Vault" else {"token": origin.root_token},
     )
     result = recovery.run()
     assert result.rc == 0, result.output

@@ -26,6 +26,7 @@ from lab import Lab
 from lab.afternoon import VALUE, Afternoon, index, run_canary, wrap
 from lab.playbook import Playbook, make_origin
 from lab.processes import free_port
+from lab.recovery import Recovery
 from lab.search import SearchServer
 
 INTRUDER = ["token-mallory"]
@@ -115,11 +116,10 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
         workload.join()
     lines = afternoon.log.read_text().splitlines()
     origin.cluster.wipe_and_start()
-    playbook = origin.playbook(directory, vault_recovery_snapshot=str(snapshot), login=origin.seed.recovery)
-    run = playbook.run()
+    run = Recovery.of(origin, directory, snapshot=str(snapshot)).run()
     assert run.rc == 0, run.output[-6000:]
     assert "custodes.security_dr.review_lost_window" in run.output
-    yield Incident(afternoon, lines, playbook.directory, directory)
+    yield Incident(afternoon, lines, run.directory, directory)
     origin.cluster.stop()
 
 
@@ -264,6 +264,7 @@ def test_another_cluster_or_salt_is_recognized(incident: Incident) -> None:
     assert "not comparable" in incident.name(record, "open")["token auth/token/revoke-accessor"]
 
 
+@pytest.mark.extra
 @pytest.mark.openbao
 def test_a_search_server_is_a_source_and_the_canary_checks_it(
     incident: Incident, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -247,6 +247,7 @@ class FaultyBackup:
 
     run: BackupJob
     proxy: FaultyS3
+    verified: set[tuple[str, StoredSnapshot]]
 
 
 @pytest.fixture(scope="module")
@@ -254,7 +255,7 @@ def failing(lab: Lab, make: BackupFactory, tmp_path_factory: pytest.TempPathFact
     with FaultyS3(lab.moto.endpoint) as proxy:
         run = make(tmp_path_factory.mktemp("failing"), proxy)
         assert run.run().ok
-        yield FaultyBackup(run, proxy)
+        yield FaultyBackup(run, proxy, set())
 
 
 @pytest.mark.parametrize(
@@ -289,7 +290,7 @@ def test_failure_of_s3_fails_the_run_and_deletes_nothing(
     assert [set(old) - set(new) for old, new in zip(before, run.names)] == [set(), set()]
     if kind != "corrupt":
         # Unlike S3, moto accepts a damaged part. The unverified copy stays in the bucket without a manifest.
-        _assert_all_valid(run.stores, set())
+        _assert_all_valid(run.stores, failing.verified)
     assert all("it has no manifest" in rejection["problem"] for rejection in _list_rejected(run))
 
 
@@ -352,6 +353,7 @@ def test_reports_a_destroyed_secret_id(run: BackupJob, small: VaultCluster) -> N
     assert run.metric('last_run_result{result="failed"}') == 1
 
 
+@pytest.mark.extra
 def test_handles_the_loss_of_the_leader_during_the_download(
     run: BackupJob, disposable: VaultCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -486,6 +488,7 @@ for line in sys.stdin:
 """Fork a run for each input line. The line gives the seconds until the run is killed, or 0 for never."""
 
 
+@pytest.mark.extra
 def test_killed_runs_leave_only_valid_snapshots(run: BackupJob, small: VaultCluster, tmp_path: Path) -> None:
     config = tmp_path / "config.json"
     retention = {"retention": {"max_age_days": 0, "min_count": MIN_RETAINED}}

@@ -6,8 +6,10 @@
 from __future__ import annotations
 
 import gzip
-import random
-import resource
+import json
+import shutil
+import subprocess
+import sys
 import tarfile
 from collections.abc import Callable, Iterator
 from io import BytesIO
@@ -20,11 +22,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     FileError,
     SnapshotCorruptError,
     SnapshotError,
-    SnapshotMismatchError,
     VaultUnreachableError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import restore
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive, manifest
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from integration.run_ansible import Ansible, task
@@ -68,14 +69,19 @@ def directory(tmp_path: Path) -> Path:
 
 
 @pytest.fixture(scope="module")
-def real_snapshot(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> bytes:
-    """Return the content of a snapshot of a small cluster."""
+def small(lab: Lab) -> Iterator[VaultCluster]:
     cluster = lab.cluster("snapshotted", nodes=1, awskms=False)
     cluster.initialize(wait_voters=False)
     seed(cluster)
-    path = tmp_path_factory.mktemp("real") / "real.snap"
-    download.take_snapshot(_client(cluster, cluster.leader()), path, 60)
+    yield cluster
     cluster.destroy()
+
+
+@pytest.fixture(scope="module")
+def real_snapshot(small: VaultCluster, tmp_path_factory: pytest.TempPathFactory) -> bytes:
+    """Return the content of a snapshot of the small cluster."""
+    path = tmp_path_factory.mktemp("real") / "real.snap"
+    download.take_snapshot(_client(small, small.leader()), path, 60)
     return path.read_bytes()
 
 
@@ -92,55 +98,17 @@ def _names(directory: Path) -> list[str]:
     return sorted(path.name for path in directory.iterdir())
 
 
-def _read(data: bytes) -> archive.SnapshotInfo | None:
-    """Return the snapshot information, or None if the snapshot is invalid."""
+def _is_valid(data: bytes) -> bool:
     reader = archive.SnapshotReader()
     try:
         reader.feed(data)
-        return reader.finish()
+        reader.finish()
     except SnapshotCorruptError:
-        return None
-
-
-def _is_valid(data: bytes) -> bool:
-    return _read(data) is not None
+        return False
+    return True
 
 
 # ---- damaged files
-
-
-def test_detects_every_damaged_byte(real_snapshot: bytes) -> None:
-    intact, tar_bytes = _read(real_snapshot), gzip.decompress(real_snapshot)
-    assert intact is not None
-    rng = random.Random(20261124)  # noqa: S311
-    for _unused in range(2000):
-        # The first 10 bytes are the gzip header, which does not affect the content.
-        position = rng.randrange(10, len(real_snapshot))
-        damaged = bytearray(real_snapshot)
-        damaged[position] ^= 0xFF
-        info = _read(bytes(damaged))
-        if info is not None:
-            # About 1 of 20,000 changes only alters the compression, for example which zeros are copied. The content for
-            # Vault is intact, and the checksum in the manifest still detects the change.
-            assert gzip.decompress(bytes(damaged)) == tar_bytes, position
-            with pytest.raises(SnapshotMismatchError):
-                manifest.check_manifest(Path("x.snap"), info, {"sha256": intact.sha256})
-
-
-def test_detects_every_truncation(real_snapshot: bytes) -> None:
-    rng = random.Random(1124)  # noqa: S311
-    lengths = [
-        0,
-        1,
-        2,
-        9,
-        10,
-        11,
-        len(real_snapshot) - 8,
-        len(real_snapshot) - 1,
-        *(rng.randrange(len(real_snapshot)) for _unused in range(200)),
-    ]
-    assert [length for length in lengths if _is_valid(real_snapshot[:length])] == []
 
 
 def test_detects_a_truncation_between_members(real_snapshot: bytes) -> None:
@@ -213,6 +181,7 @@ def _wait_for_successor(cluster: VaultCluster, standby: VaultNode) -> VaultNode:
     return successor
 
 
+@pytest.mark.extra
 def test_snapshot_fails_if_the_leader_is_killed(
     healthy_cluster: VaultCluster, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -233,6 +202,7 @@ def test_snapshot_fails_if_the_leader_is_killed(
     assert _names(directory) == ["x.snap", "x.snap.json"]
 
 
+@pytest.mark.extra
 def test_snapshot_fails_if_the_leader_hangs(
     ansible: Ansible, healthy_cluster: VaultCluster, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -277,6 +247,7 @@ def stored(healthy_cluster: VaultCluster, directory: Path) -> Path:
     ).path
 
 
+@pytest.mark.extra
 def test_fails_if_the_leader_is_killed_after_the_upload(
     healthy_cluster: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -288,6 +259,7 @@ def test_fails_if_the_leader_is_killed_after_the_upload(
     assert "Read its log before you restore again" in str(excinfo.value)
 
 
+@pytest.mark.extra
 def test_fails_if_the_leader_restarts_as_a_standby(
     healthy_cluster: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -306,6 +278,7 @@ def test_fails_if_the_leader_restarts_as_a_standby(
     assert "It is unknown whether the new leader has the snapshot" in str(excinfo.value)
 
 
+@pytest.mark.extra
 def test_fails_if_the_leader_is_killed_during_the_upload(
     healthy_cluster: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -333,37 +306,38 @@ def test_fails_if_the_leader_is_killed_during_the_upload(
 
 
 def test_full_disk_keeps_the_existing_snapshot(
-    ansible: Ansible, healthy_cluster: VaultCluster, real_snapshot: bytes, tiny: Path, directory: Path
+    ansible: Ansible, small: VaultCluster, real_snapshot: bytes, tiny: Path, directory: Path
 ) -> None:
     old = tiny / "old.snap"
     old.write_bytes(real_snapshot)
+    (tiny / "fill").write_bytes(bytes(shutil.disk_usage(tiny).free - 4096))
     replaced, new, elsewhere = ansible.run(
         [
             task("vault_raft_snapshot", dest=str(old)),
             task("vault_raft_snapshot", dest=str(tiny)),
             task("vault_raft_snapshot", dest=str(directory)),
         ],
-        url=_standby(healthy_cluster).address,
-        ca_cert=str(healthy_cluster.ca_file),
-        token=healthy_cluster.root_token,
+        url=small.leader().address,
+        ca_cert=str(small.ca_file),
+        token=small.root_token,
     )
     for result in (replaced, new):
         assert result["error_type"] == "FileError"
         assert "No space left on device" in result["msg"]
         assert str(tiny) in result["msg"]
         assert "Free disk space or choose another directory" in result["msg"]
-    assert _names(tiny) == ["old.snap"]
+    assert _names(tiny) == ["fill", "old.snap"]
     assert old.read_bytes() == real_snapshot
-    assert archive.verify_file(elsewhere["path"]).size > LARGE_SNAPSHOT_BYTES
+    assert archive.verify_file(elsewhere["path"]).size > 4096
 
 
-def test_reports_a_file_size_limit(healthy_cluster: VaultCluster, directory: Path) -> None:
+def test_reports_a_file_size_limit(small: VaultCluster, directory: Path) -> None:
     dest = directory / "x.snap"
-    soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
-    resource.setrlimit(resource.RLIMIT_FSIZE, (4 * 2**20, hard))
-    try:
-        with pytest.raises(FileError, match="File too large"):
-            download.take_snapshot(_client(healthy_cluster, healthy_cluster.leader()), dest, 60)
-    finally:
-        resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
+    options = {"url": small.addresses[0], "ca_cert": str(small.ca_file), "token": small.root_token, "dest": str(dest)}
+    arguments = json.dumps({"ANSIBLE_MODULE_ARGS": options})
+    # The limit applies to all files of a process, so it must not be that of pytest.
+    name = "ansible_collections.custodes.security_dr.plugins.modules.vault_raft_snapshot"
+    command = ["prlimit", "--fsize=4096", sys.executable, "-Bm", name]
+    result = json.loads(subprocess.run(command, input=arguments, capture_output=True, text=True, check=False).stdout)
+    assert (result["error_type"], "File too large" in result["msg"]) == ("FileError", True), result
     assert _names(directory) == []

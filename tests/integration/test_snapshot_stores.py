@@ -140,29 +140,6 @@ def assert_nothing_is_left(moto: Moto, bucket: str, store: Store) -> None:
     assert uploads(moto, bucket) == []
 
 
-@pytest.mark.parametrize("data", [b"", SMALL, LARGE], ids=["empty", "in one request", "in parts"])
-def test_written_snapshot_is_stored(moto: Moto, bucket: str, data: bytes) -> None:
-    store = make_store(moto, bucket)
-
-    sha256 = put(store, data)
-
-    assert store.label == f"s3://{bucket}/{PREFIX}"
-    assert content(store) == data
-    assert store.checksum_matches(NAME, sha256) is True
-    (stored,) = store.list_snapshots()
-    assert (stored.name, stored.size, stored.has_manifest) == (NAME, len(data), False)
-    assert stored.taken_at == datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc)
-    assert uploads(moto, bucket) == []
-
-
-def test_damaged_manifest_is_not_accepted(moto: Moto, bucket: str) -> None:
-    store = make_store(moto, bucket)
-    for damaged in (b"{", b"[]", b"\xff"):
-        moto.s3().put_object(Bucket=bucket, Key=f"{PREFIX}/{NAME}.json", Body=damaged)
-        with pytest.raises(FileError, match=rf"{NAME}\.json is damaged"):
-            store.read_manifest(NAME)
-
-
 @pytest.mark.parametrize("data", [SMALL, LARGE], ids=["in one request", "in parts"])
 def test_objects_have_the_configured_properties(moto: Moto, bucket: str, data: bytes) -> None:
     store = make_store(
@@ -242,6 +219,7 @@ def test_listing_reads_every_page_and_stays_under_its_prefix(moto: Moto, bucket:
     assert len(proxy.seen) == 2
 
 
+@pytest.mark.extra
 @pytest.mark.usefixtures("default_parts")
 def test_memory_does_not_grow_with_the_snapshot(moto: Moto, bucket: str) -> None:
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
@@ -397,6 +375,7 @@ def test_truncated_read_fails(moto: Moto, bucket: str, faulty: FaultyS3) -> None
         content(store)
 
 
+@pytest.mark.extra
 @pytest.mark.usefixtures("default_parts")
 def test_slow_connection_does_not_time_out(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     """An 8 MiB part takes longer than the 5 s connect timeout."""

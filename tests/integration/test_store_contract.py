@@ -32,6 +32,7 @@ from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, 
 from integration.test_snapshot_stores import closed_address as closed_address  # noqa: PLC0414 - a fixture
 from lab import Lab
 from lab.playbook import make_origin
+from lab.recovery import Recovery
 from pyrage import x25519
 
 KINDS = [pytest.param(kind, marks=() if kind in ("filesystem", "s3") else pytest.mark.extra) for kind in OPTIONS]
@@ -238,12 +239,10 @@ def test_an_encrypted_snapshot_is_recovered_from_the_store_that_has_the_newest(l
         content(reader, disguised)
 
     cluster.wipe_and_start()
-    variables = {"snapshot": "latest", "store": gcs, "other_stores": [azure], "age_identity": str(IDENTITY)}
-    variables = {f"vault_recovery_{name}": value for name, value in variables.items()}
-    playbook = origin.playbook(tmp_path, login=origin.seed.recovery, **variables)
-    run = playbook.run("-vvv")
+    stores = {"store": gcs, "other_stores": [azure], "age_identity": str(IDENTITY)}
+    run = Recovery.of(origin, tmp_path, snapshot="latest", **stores).run()
     assert run.rc == 0, run.output[-5000:]
     assert cluster.client(token=origin.root_token).read("kv1/later")["data"] == {"number": 2}
-    records = "".join(file.read_text() for file in playbook.directory.glob("recovery-*"))
+    records = "".join(file.read_text() for file in run.directory.glob("recovery-*"))
     assert not [one for one in (str(IDENTITY), azure["account_key"]) if one in run.output + records]
     cluster.destroy()

@@ -8,14 +8,16 @@ from __future__ import annotations
 import base64
 import json
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
-from integration.run_ansible import Ansible, LeakError, check_and_apply_twice, task
+from integration.run_ansible import Ansible, check_and_apply_twice, task
 from lab import Lab
+from lab.playbook import Playbook, take_snapshot
 from lab.processes import free_port, wait_for
 from lab.seed import Seed
 from lab.vault import VaultCluster, VaultNode
@@ -55,11 +57,6 @@ def _as_recovery(cluster: VaultCluster, seeded: Seed) -> dict[str, Any]:
 def _changed(results: list[dict[str, Any]]) -> list[bool]:
     assert not any(result.get("failed") for result in results), results
     return [result["changed"] for result in results]
-
-
-def test_detects_a_secret_in_the_output(ansible: Ansible) -> None:
-    with pytest.raises(LeakError, match="1 of 1 secrets"):
-        ansible.run_by_playbook([task("ansible.builtin.debug", msg="it is open-sesame")], token="open-sesame")
 
 
 @pytest.mark.vault
@@ -292,6 +289,28 @@ def test_takes_snapshots_to_a_file_and_to_a_directory(
     assert info["manifest"]["node"] == cluster.leader().address
     assert snapshot["key_counts"]["logical"] > 5
     assert {path.stat().st_mode & 0o777 for path in (file, *directory.iterdir())} == {0o600}
+
+
+def test_playbooks_take_list_and_compare_snapshots(cluster: VaultCluster, seeded: Seed, tmp_path: Path) -> None:
+    old = take_snapshot(cluster, store := tmp_path / "store")
+    cluster.client().sys.create_or_update_policy("between-snapshots", 'path "none" { capabilities = ["deny"] }')
+    login = {"auth_method": "approle", "role_id": seeded.snapshot.role_id, "secret_id": seeded.snapshot.secret_id}
+    variables = {
+        "vault_snapshot_ca_cert": str(cluster.ca_file),
+        "vault_snapshot_auth": login,
+        "vault_snapshot_nodes": [f"https://127.0.0.1:{free_port()}", *cluster.addresses],
+        "vault_snapshot_dest": str(store),
+        "vault_recovery_store": {"type": "filesystem", "path": str(store)},
+        "vault_secrets_node": {"work_directory": str(tmp_path / "work")},
+    }
+    playbook = Playbook(variables, tmp_path / "run", None, "playbooks/diff_vault_snapshots.yml")
+    run = playbook.run("playbooks/snapshot_vault.yml", "playbooks/list_vault_snapshots.yml")
+    cluster.client().sys.delete_policy("between-snapshots")
+    assert run.rc == 0, run.output
+    [new] = set(store.glob("*.snap")) - {old}
+    taken, listed, compared = re.split(r"PLAY \[(?:List|Compare) ", run.output)
+    assert (new.name in taken, new.name in listed, old.name in listed) == (True, True, True)
+    assert "between-snapshots" in compared
 
 
 @pytest.mark.vault

@@ -9,13 +9,13 @@ import json
 import re
 import sys
 from pathlib import Path
-from typing import Any
 
+import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import environment_file
 from lab import Lab
 from lab.hosts import Hosts
 from lab.playbook import Playbook
-from lab.vault import VaultCluster
+from lab.vault import VaultNode
 
 ROLE = Path(__file__).resolve().parents[2] / "roles" / "vault_server"
 JSON_KEY = {"private_key": "-----BEGIN-----\nMII\\n=\n", "list": ["$HOME", 'a"b', 1]}
@@ -35,40 +35,57 @@ TEXTS = {
 }
 
 
-def render_template(directory: Path, template: str, **variables: Any) -> str:
-    """Render a template of the role with the role's defaults, on a host of the group `vault`."""
-    directory.mkdir(exist_ok=True)
-    play = {
-        "hosts": "vault",
-        "gather_facts": False,
-        "vars_files": [str(ROLE / "defaults" / "main.yml"), str(ROLE / "vars" / "main.yml")],
-        "tasks": [
-            {
-                "name": "Render the template",
-                "ansible.builtin.copy": {
-                    "content": f"{{{{ lookup('ansible.builtin.template', '{ROLE}/templates/{template}') }}}}",
-                    "dest": str(directory / "rendered"),
-                },
-            }
-        ],
+@pytest.fixture(scope="module")
+def node(lab: Lab) -> VaultNode:
+    return lab.cluster("rendered", nodes=1, awskms=False, start=False).nodes[0]
+
+
+@pytest.fixture(scope="module")
+def rendered(lab: Lab, node: VaultNode, tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    """Render the role's templates with its defaults, for all tests in one run. Return the text of each case."""
+    cert_file, key_file = lab.authority.issue("rendered-ipv6", ["::1"])
+    cases = {
+        "environment": {"vault_server_environment": {**TEXTS, "STRUCTURE": JSON_KEY, "NUMBER": 8}},
+        "loopback": {
+            "vault_api_addr": f"https://[::1]:{node.port}",
+            "vault_server_listen_address": f"[::1]:{node.port}",
+            "vault_server_cluster_listen_address": f"[::1]:{node.cluster_port}",
+            "vault_server_data_path": str(node.data),
+            "vault_server_ca_cert": "",
+            "vault_server_tls_cert_file": str(cert_file),
+            "vault_server_tls_key_file": str(key_file),
+            "vault_server_http_read_timeout": "20m",
+        },
+        "ipv6": {"vault_api_addr": "https://[2001:db8::1]:8200"},
+        "openbao": {
+            "vault_product": "openbao",
+            "vault_server_ui": "no",
+            "vault_server_metrics_unauthenticated": "false",
+        },
     }
-    (directory / "play.json").write_text(json.dumps([play]))
-    inventory = directory / "inventory.json"
+    directory = tmp_path_factory.mktemp("rendered")
+    tasks = []
+    for case, variables in cases.items():
+        template = ROLE / "templates" / ("vault.env.j2" if case == "environment" else "vault.hcl.j2")
+        fact = {f"rendered_{case}": f"{{{{ lookup('ansible.builtin.template', '{template}') }}}}"}
+        tasks.append({"ansible.builtin.set_fact": fact, "vars": variables})
+    texts = ", ".join(f"rendered_{case}" for case in cases)
+    file = directory / "rendered.json"
+    tasks.append({"ansible.builtin.copy": {"content": f"{{{{ [{texts}] | to_json }}}}", "dest": str(file)}})
+    files = [str(ROLE / name / "main.yml") for name in ("defaults", "vars")]
+    play = {"hosts": "vault", "gather_facts": False, "vars_files": files, "tasks": tasks}
+    (directory / "play.json").write_text(json.dumps([play], ensure_ascii=False))
     host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
-    inventory.write_text(json.dumps({"vault": {"hosts": {"vault-1": host}}}))
-    result = Playbook(variables, directory / "run", inventory, str(directory / "play.json")).run()
+    hosts = {"vault-1": {**host, "vault_api_addr": "https://v:8200"}}
+    (inventory := directory / "inventory.json").write_text(json.dumps({"vault": {"hosts": hosts}}))
+    result = Playbook({}, directory / "run", inventory, str(directory / "play.json")).run()
     assert result.rc == 0, result.output
-    return (directory / "rendered").read_bytes().decode()
+    return dict(zip(cases, json.loads(file.read_text()), strict=True))
 
 
-def test_systemd_reads_every_value_unchanged(tmp_path: Path) -> None:
-    variables = {**TEXTS, "STRUCTURE": JSON_KEY, "NUMBER": 8}
-    files = {
-        "vault.env": render_template(
-            tmp_path / "role", "vault.env.j2", vault_api_addr="https://v:8200", vault_server_environment=variables
-        ),
-        "custodes.env": environment_file(TEXTS),
-    }
+@pytest.mark.extra
+def test_systemd_reads_every_value_unchanged(rendered: dict[str, str], tmp_path: Path) -> None:
+    files = {"vault.env": rendered["environment"], "custodes.env": environment_file(TEXTS)}
     program = "import json, os; print(json.dumps(dict(os.environ)))"
     environments = {}
     directory = tmp_path / "files"
@@ -85,22 +102,8 @@ def test_systemd_reads_every_value_unchanged(tmp_path: Path) -> None:
     assert environments["vault.env"]["NUMBER"] == "8"
 
 
-def test_vault_starts_on_an_ipv6_address(lab: Lab, tmp_path: Path) -> None:
-    cluster = VaultCluster(tmp_path / "vault", lab.authority, nodes=1, name="rendered")
-    [node] = cluster.nodes
-    cert_file, key_file = lab.authority.issue("rendered", ["::1"])
-    config = render_template(
-        tmp_path / "role",
-        "vault.hcl.j2",
-        vault_api_addr=f"https://[::1]:{node.port}",
-        vault_server_listen_address=f"[::1]:{node.port}",
-        vault_server_cluster_listen_address=f"[::1]:{node.cluster_port}",
-        vault_server_data_path=str(node.data),
-        vault_server_ca_cert="",
-        vault_server_tls_cert_file=str(cert_file),
-        vault_server_tls_key_file=str(key_file),
-        vault_server_http_read_timeout="20m",
-    )
+def test_vault_starts_on_an_ipv6_address(rendered: dict[str, str], node: VaultNode) -> None:
+    config = rendered["loopback"]
     assert f'cluster_addr  = "https://[::1]:{node.cluster_port}"' in config
     assert 'http_read_timeout = "20m"' in config
     # Use the suffix .hcl, because Vault would parse a .json file as JSON.
@@ -116,17 +119,16 @@ def test_vault_starts_on_an_ipv6_address(lab: Lab, tmp_path: Path) -> None:
         node.stop()
 
 
-def test_listener_matches_the_node_address(tmp_path: Path) -> None:
-    config = render_template(tmp_path / "role", "vault.hcl.j2", vault_api_addr="https://[2001:db8::1]:8200")
+def test_listener_matches_the_node_address(rendered: dict[str, str]) -> None:
+    config = rendered["ipv6"]
     assert re.findall(r'address +=\s+"(.+)"', config) == ["[::]:8200", "[::]:8201"]
     # Vault's default of 30s would abort the restore of a large snapshot.
     assert 'http_read_timeout = "15m"' in config
     assert 'cluster_addr  = "https://[2001:db8::1]:8201"' in config
 
 
-def test_boolean_strings_and_unknown_fields_are_not_rendered(tmp_path: Path) -> None:
-    variables = {"vault_product": "openbao", "vault_server_ui": "no", "vault_server_metrics_unauthenticated": "false"}
-    config = render_template(tmp_path / "role", "vault.hcl.j2", vault_api_addr="https://v:8200", **variables)
+def test_boolean_strings_and_unknown_fields_are_not_rendered(rendered: dict[str, str]) -> None:
+    config = rendered["openbao"]
     assert re.search("ui += false", config)
     assert '"/opt/openbao/data"' in config
     assert "unauthenticated" not in config

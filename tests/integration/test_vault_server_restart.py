@@ -83,6 +83,7 @@ def nodes(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator
     cluster.stop()
 
 
+@pytest.mark.extra
 def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     inventory, cluster, restarts = nodes
     (program := tmp_path / "new-version").write_text("#!/bin/sh\necho 'Vault v9.9.9, built today'\n")
@@ -102,9 +103,7 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     def run(*plays: dict[str, Any], limit: str = "all") -> str:
         file = tmp_path / "plays.json"
         file.write_text(json.dumps(plays))
-        # Each host starts its own Python, so the payloads of the modules must be complete.
-        environment = CONFIGURATION
-        result = Playbook(variables, tmp_path / "run", inventory, str(file), environment).run("--limit", limit)
+        result = Playbook(variables, tmp_path / "run", inventory, str(file), CONFIGURATION).run("--limit", limit)
         assert result.rc == 0, result.output
         # Ansible doubles the single quotes in messages. Undo that.
         return result.flat_output.replace("''", "'")
