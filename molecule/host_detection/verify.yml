@@ -1,23 +1,3 @@
 ---
-# Each file is one scenario from the operator's point of view. They run in this order and depend on each other.
-# Both hosts report the intruder, which shows that they can share a webhook. One host is enough for the later failures.
-- name: Verify that a clean host has no findings
-  ansible.builtin.import_playbook: verify/clean_host.yml
-
-- name: Verify that an intruder is found and reported once while the log store is down
-  ansible.builtin.import_playbook: verify/attacks.yml
-
-- name: Verify that failures of log store and webhooks neither lose nor repeat a finding
-  ansible.builtin.import_playbook: verify/delivery.yml
-
-- name: Verify that an added webhook receives the queued events
-  ansible.builtin.import_playbook: verify/upgrade.yml
-
-- name: Verify that a killed scan is repeated and that a modified baseline is reported
-  ansible.builtin.import_playbook: verify/timer.yml
-
-- name: Verify that an uninstallation leaves only the data
-  ansible.builtin.import_playbook: verify/uninstall.yml
-
-- name: Verify that an upgrade from an earlier release loses nothing and runs nothing twice
-  ansible.builtin.import_playbook: verify/released.yml
+- name: Verify the behavior in the short or the long form
+  ansible.builtin.import_playbook: "verify/{{ 'long' if lookup('ansible.builtin.env', 'LAB_EXTRA') == '1' else 'short' }}.yml"

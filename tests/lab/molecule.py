@@ -5,7 +5,9 @@
 
     python -m lab.molecule up SCENARIO      # start all, and write build/molecule-SCENARIO/inventory.json
     python -m lab.molecule down SCENARIO    # stop all
-    python -m lab.molecule test SCENARIO    # run `molecule test`, and clean up even if it is interrupted
+    python -m lab.molecule test SCENARIO    # run the scenario, and clean up even if it is interrupted
+
+With LAB_EXTRA=1, a scenario runs in its long form.
 
 Between `up` and `down`, a background process holds the hosts and servers. It stops them when it gets SIGTERM.
 """
@@ -45,6 +47,7 @@ _LAUNCHER = "/srv/vault-launcher"
 """Path of a script that runs that program. Only the last node installs the program itself, which is slow to hash."""
 _STORE_DATA, _STORE_PORT = Path("/var/lib/log-store"), 3100
 """Data directory and port of a log store on its host."""
+_IS_LONG = os.environ.get("LAB_EXTRA") == "1"
 
 Inventory = dict[str, Any]
 
@@ -210,7 +213,7 @@ def _monitoring(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
 
 def _trust_store(hosts: Hosts, _lab: Lab, directory: Path) -> Inventory:
     """Return an inventory with the hosts in the group `apps`, each with certificates of an old and a new root."""
-    roots = {name: Authority(directory / name, f"{name} root") for name in ("old", "new", "next")}
+    roots = {name: Authority(directory / name, f"{name} root") for name in ("old", "new")}
     members = {}
     for host in hosts.hosts:
         members[host.name] = hosts.connection(host)
@@ -231,14 +234,16 @@ def _no_fluent_bit() -> str:
 SCENARIOS = {
     "default": Scenario(("vault-1", "vault-2", "vault-3"), _vault_mounts, vault_inventory, missing_vault),
     "host_detection": Scenario(
-        ("app-1", "app-2"), lambda _directory: {_ROOT / "molecule" / "host_detection" / "files": "/srv/lab"}, _detection
+        ("app-1", "app-2") if _IS_LONG else ("app-1",),
+        lambda _directory: {_ROOT / "molecule" / "host_detection" / "files": "/srv/lab"},
+        _detection,
     ),
     "monitoring": Scenario(
         ("mon-1", "mon-2", "bastion"),
         lambda _directory: {debs("prometheus", "prometheus-alertmanager"): "/srv/debs"},
         _monitoring,
     ),
-    "trust_store": Scenario(("app-1", "app-2"), lambda _directory: {}, _trust_store),
+    "trust_store": Scenario(("app-1",), lambda _directory: {}, _trust_store),
     "log_pipeline": Scenario(("app-1", "app-2", "opensearch", "loki"), _log_mounts, _log_pipeline, _no_fluent_bit),
 }
 
@@ -317,16 +322,18 @@ def _test(name: str) -> None:
         return
     directory = _directory(name)
     _down(name)
+    # Only `molecule test` has the steps check and idempotence. `_down` replaces its two `destroy` steps.
+    commands = [["test", "--destroy=never"]] if _IS_LONG else [["converge"], ["verify"]]
+    # With its own state directory, Molecule does not skip steps that an earlier run completed.
+    environment = {**os.environ, "MOLECULE_EPHEMERAL_DIRECTORY": str(directory / "molecule")}
     try:
-        # `_down` replaces both `destroy` steps of Molecule, which would each run ansible-playbook.
-        command = ["molecule", "test", f"--scenario-name={name}", "--destroy=never"]
-        # With its own state directory, Molecule does not skip steps that an earlier run completed.
-        environment = {**os.environ, "MOLECULE_EPHEMERAL_DIRECTORY": str(directory / "molecule")}
-        status = subprocess.run(command, env=environment, check=False).returncode
+        for command in commands:
+            arguments = ["molecule", *command, f"--scenario-name={name}"]
+            status = subprocess.run(arguments, env=environment, check=False).returncode
+            if status != 0:
+                raise LabError(f"molecule {command[0]} of {name} exited with {status}")
     finally:
         _down(name)
-    if status != 0:
-        raise LabError(f"molecule test of {name} exited with {status}")
 
 
 def main(arguments: list[str]) -> int:

@@ -2,6 +2,7 @@
 # The inventory as an operator would write it. The create playbook generates a second one, with the hosts and the lab_… variables.
 all:
   vars:
+    lab_extra: "{{ lookup('ansible.builtin.env', 'LAB_EXTRA') == '1' }}"
     lab_bucket_options:
       type: s3
       bucket: "{{ lab_bucket }}"

@@ -25,21 +25,23 @@
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_canary
 
-    - name: Verify that the timer is active, and that the service has written a secret
+    - name: Verify that the timer is active, and that the service has written a secret, then stop the timer
       ansible.builtin.raw: >-
-        systemctl is-active custodes-canary.timer
+        systemctl is-active custodes-canary.timer && systemctl stop custodes-canary.timer
         && grep '^vault_canary_step_duration_seconds.*step="write"' /var/lib/prometheus/node-exporter/vault_canary.prom
         && ! grep '^vault_canary_step_failed.* 1$' /var/lib/prometheus/node-exporter/vault_canary.prom
-      changed_when: false
+      changed_when: true
 
     - name: Remove the canary
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_canary
       vars:
         vault_canary_state: absent
+      when: lab_extra
 
     - name: Verify that the canary's token and metrics are removed, and that the snapshot agent still works
       ansible.builtin.raw: >-
         test ! -e /etc/custodes/credentials/canary-token && test ! -e /var/lib/prometheus/node-exporter/vault_canary.prom
         && /usr/local/bin/custodes snapshot --check-config
       changed_when: false
+      when: lab_extra

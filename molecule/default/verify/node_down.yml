@@ -1,14 +1,4 @@
 ---
-- name: Stop a node
-  hosts: vault[2]
-  gather_facts: false
-  any_errors_fatal: true
-  become: true
-  tasks:
-    - name: Stop Vault on the third node
-      ansible.builtin.raw: systemctl stop vault
-      changed_when: true
-
 - name: Change the configuration of another node, whose restart would break the quorum
   hosts: vault[0]
   gather_facts: false

@@ -1,10 +1,8 @@
 ---
-- name: Let the timer restore the newest snapshot, with the right KMS and without it
-  hosts: vault[0]
-  gather_facts: false
-  become: true
-  vars:
-    metrics_file: /var/lib/prometheus/node-exporter/vault_restore_test.prom
+- name: Deploy the restore test
+  ansible.builtin.import_playbook: ../../../playbooks/deploy_vault_restore_test.yml
+  vars: &options
+    vault_restore_test_hosts: vault[0]
     vault_restore_test_stores: ["{{ lab_bucket_options | combine({'secret_key_credential': 'restore-s3'}) }}"]
     vault_restore_test_canaries: [secret/dr/canary]
     vault_restore_test_node:
@@ -19,11 +17,15 @@
       restore-secret-id: "{{ hostvars['localhost'].restore_login.json.data.secret_id }}"
     vault_restore_test_on_calendar: "*:*:0/2"
     vault_restore_test_verify: false
-  tasks:
-    - name: Install the restore test
-      ansible.builtin.include_role:
-        name: custodes.security_dr.vault_restore_test
 
+- name: Let the timer restore the newest snapshot, with the right KMS and without it
+  hosts: vault[0]
+  gather_facts: false
+  become: true
+  vars:
+    <<: *options
+    metrics_file: /var/lib/prometheus/node-exporter/vault_restore_test.prom
+  tasks:
     - name: Verify that the timer's first run passes
       ansible.builtin.raw: |
         timeout 200 sh -c 'until [ -e {{ metrics_file }} ]; do sleep 0.2; done'
@@ -38,9 +40,11 @@
         ! systemctl start custodes-restore-test.service && custodes restore-test --last && test ! -e /var/lib/custodes/restored/node &&
           grep -x 'vault_snapshot_restore_result{result="passed"} 0' {{ metrics_file }}
       changed_when: true
+      when: lab_extra
 
     - name: Remove the restore test
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_restore_test
       vars:
         vault_restore_test_state: absent
+      when: lab_extra

@@ -38,7 +38,8 @@
     - name: Remove Vault with its data, configuration, certificates and plugins
       ansible.builtin.raw: |
         systemctl disable --now vault && userdel vault &&
-          rm -r /opt/vault /etc/vault.d /etc/custodes /usr/local/bin/vault /usr/local/lib/vault-* /etc/systemd/system/vault.service /var/log/vault
+          rm -r /opt/vault /etc/vault.d /etc/custodes /usr/local/bin/vault /usr/local/lib/vault-* /etc/systemd/system/vault.service &&
+          rm -rf /var/log/vault
       changed_when: true
 
 # The second inventory has only the hosts, and none of the variables of vault_server.
@@ -75,6 +76,7 @@
       changed_when: false
       register: refused
       failed_when: refused.rc == 0 or 'vault_server_tls_key' not in refused.stdout or 'No host was changed' not in refused.stdout + refused.stderr
+      when: lab_extra
 
     - name: Run the playbook with the keys
       ansible.builtin.command:

@@ -5,8 +5,8 @@
   any_errors_fatal: true
   become: true
   tasks:
-    - name: Stop the timer, so that only these tasks start scans
-      ansible.builtin.raw: systemctl stop custodes-detection.timer
+    - name: Stop the active timer, so that only these tasks start scans
+      ansible.builtin.raw: systemctl is-active custodes-detection.timer && systemctl stop custodes-detection.timer
       changed_when: true
 
     - name: Run ten scans on the first host, and one scan on the other

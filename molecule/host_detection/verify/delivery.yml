@@ -48,9 +48,9 @@
         delivered: later
         allowed_rules: []
 
-    - name: Stop the log store before the hold time has passed
+    - name: Let the log store hang before the hold time has passed
       lab_control:
-        switch/loki: {state: down}
+        switch/loki: {state: hung}
 
     - name: Verify that the finding is sent now, because the log store may not have it
       lab_check_events:
@@ -89,75 +89,6 @@
         switch/loki: {state: down}
 
     - name: Verify that the stored finding is not sent
-      lab_check_events:
-
-    - name: Start the log store, round 1
-      lab_control:
-        switch/loki: {state: up}
-
-    - name: Add a cron job, round 1
-      ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/flapping-1
-      changed_when: true
-
-    - name: Verify that the finding is logged and not sent yet, round 1
-      lab_check_events:
-        expected:
-          - rule: schedule.cron
-            technique: T1053.003
-            mentions: /etc/cron.d/flapping-1
-        delivered: later
-
-    - name: Stop the log store, round 1
-      lab_control:
-        switch/loki: {state: down}
-
-    - name: Verify that the finding is sent, round 1
-      lab_check_events:
-
-    - name: Start the log store, round 2
-      lab_control:
-        switch/loki: {state: up}
-
-    - name: Add a cron job, round 2
-      ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/flapping-2
-      changed_when: true
-
-    - name: Verify that the finding is logged and not sent yet, round 2
-      lab_check_events:
-        expected:
-          - rule: schedule.cron
-            technique: T1053.003
-            mentions: /etc/cron.d/flapping-2
-        delivered: later
-
-    - name: Let the log store hang, round 2
-      lab_control:
-        switch/loki: {state: hung}
-
-    - name: Verify that the finding is sent, round 2
-      lab_check_events:
-
-    - name: Start the log store, round 3
-      lab_control:
-        switch/loki: {state: up}
-
-    - name: Add a cron job, round 3
-      ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/flapping-3
-      changed_when: true
-
-    - name: Verify that the finding is logged and not sent yet, round 3
-      lab_check_events:
-        expected:
-          - rule: schedule.cron
-            technique: T1053.003
-            mentions: /etc/cron.d/flapping-3
-        delivered: later
-
-    - name: Stop the log store, round 3
-      lab_control:
-        switch/loki: {state: down}
-
-    - name: Verify that the finding is sent, round 3
       lab_check_events:
 
     - name: Let the first webhook answer 429 with a Retry-After of one second

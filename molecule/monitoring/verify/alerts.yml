@@ -12,6 +12,13 @@
         since: "{{ killed_at }}"
         within: 60
 
+    - name: Wait until the watchdog's webhook names the host
+      lab_arrived:
+        webhook: emergency
+        patterns: [Prometheus mon-1]
+        since: "{{ killed_at }}"
+        within: 120
+
     - name: Wait for the alert that the first webhook fails
       lab_arrived:
         webhook: second

@@ -1,5 +1,5 @@
 ---
-- name: Test a drill's fault, its automatic rollback timer, and the timer of the rehearsal
+- name: Test a drill's fault and its automatic rollback timer
   hosts: watchdog
   become: true
   gather_facts: false
@@ -80,13 +80,17 @@
           - __timers.stdout | length == 0
           - "'Nothing was injected' in __unknown_service.msg"
 
-    - name: Install the timer of the rehearsal
-      ansible.builtin.import_role:
-        name: custodes.security_dr.dr_drill
-        tasks_from: schedule
-      vars:
-        dr_drill_schedule_command: [/bin/echo, "a rehearsal of 100% and $HOME, with spaces"]
+- name: Install the timer of the rehearsal
+  ansible.builtin.import_playbook: ../../../playbooks/schedule_dr_drill.yml
+  vars:
+    dr_drill_schedule_hosts: watchdog
+    dr_drill_schedule_command: [/bin/echo, "a rehearsal of 100% and $HOME, with spaces"]
 
+- name: Test the service of the rehearsal
+  hosts: watchdog
+  become: true
+  gather_facts: false
+  tasks:
     - name: Run the rehearsal now
       ansible.builtin.raw: systemctl start custodes-drill-rehearsal.service
       changed_when: true

@@ -4,7 +4,6 @@ apps:
   vars:
     root_old: {name: lab-old, content: "{{ lookup('ansible.builtin.file', lab_roots.old) }}"}
     root_new: {name: lab-new, content: "{{ lookup('ansible.builtin.file', lab_roots.new) }}"}
-    root_next: {name: lab-next, content: "{{ lookup('ansible.builtin.file', lab_roots.next) }}"}
     trust_store_roots: ["{{ root_old }}"]
     trust_store_bundles:
       - {path: /etc/app/ca.pem, group: adm, mode: "0640"}

@@ -3,9 +3,9 @@
 - name: Connect with curl and openssl, using the system trust store and the application's CA bundle
   ansible.builtin.raw: |
     for port in {{ trusted_by_port.keys() | join(' ') }}; do
-      curl --silent --output /dev/null "https://app-2:$port"; echo "$port curl $?"
-      curl --silent --output /dev/null --cacert /etc/app/ca.pem "https://app-2:$port"; echo "$port curl --cacert $?"
-      openssl s_client -verify_return_error -CApath /etc/ssl/certs -connect "app-2:$port" < /dev/null > /dev/null 2>&1; echo "$port openssl $?"
+      curl --silent --output /dev/null "https://app-1:$port"; echo "$port curl $?"
+      curl --silent --output /dev/null --cacert /etc/app/ca.pem "https://app-1:$port"; echo "$port curl --cacert $?"
+      openssl s_client -verify_return_error -CApath /etc/ssl/certs -connect "app-1:$port" < /dev/null > /dev/null 2>&1; echo "$port openssl $?"
     done
   changed_when: false
   register: __clients

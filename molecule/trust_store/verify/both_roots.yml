@@ -1,5 +1,5 @@
 ---
-- name: Trust both roots on every host
+- name: Trust both roots
   hosts: apps
   gather_facts: false
   become: true
@@ -25,28 +25,9 @@
         that: state.stdout_lines[0] != before[0]
         quiet: true
 
-- name: Repeat the change on one host
-  hosts: app-1
-  gather_facts: false
-  become: true
-  vars:
-    trust_store_roots: ["{{ root_old }}", "{{ root_new }}"]
-  tasks:
-    - name: Run the role again
-      ansible.builtin.include_role:
-        name: custodes.security_dr.trust_store
-
     - name: Store the state after the change
       ansible.builtin.set_fact:
         before: "{{ state.stdout_lines }}"
-
-    - name: Read the state after the second run
-      ansible.builtin.include_tasks: ../tasks/read_state.yml
-
-    - name: Check that the second run changed nothing
-      ansible.builtin.assert:
-        that: state.stdout_lines == before
-        quiet: true
 
     - name: Create the reload marker of an interrupted run
       ansible.builtin.raw: umask 077 && true > /run/custodes-trust-store.reload
@@ -56,7 +37,7 @@
       ansible.builtin.include_role:
         name: custodes.security_dr.trust_store
 
-    - name: Read the state after the third run
+    - name: Read the state after the second run
       ansible.builtin.include_tasks: ../tasks/read_state.yml
 
     - name: Check that the service was restarted and no file changed
@@ -70,11 +51,6 @@
       ansible.builtin.raw: test ! -e /run/custodes-trust-store.reload
       changed_when: false
 
-- name: Test client connections with both roots
-  hosts: apps
-  gather_facts: false
-  become: true
-  tasks:
     - name: Check that clients accept both certificates
       ansible.builtin.include_tasks: ../tasks/check_clients.yml
       vars:

@@ -18,8 +18,16 @@
     trust_store_roots: ["{{ root_old | combine({'state': 'absent'}) }}", "{{ root_new }}"]
     trust_store_endpoint_scan: "{{ endpoint_scan.certificates }}"
   tasks:
-    - name: Verify all endpoints
-      ansible.builtin.include_tasks: ../tasks/scan_endpoints.yml
+    - name: Find the root CA of every endpoint
+      custodes.security_dr.tls_endpoint_info:
+        endpoints:
+          - {host: "{{ hostvars['app-1'].ansible_host }}", port: 8443}
+          - {host: "{{ hostvars['app-1'].ansible_host }}", port: 8444}
+        ca_cert: "{{ lab_directory }}/both.pem"
+        required: true
+      delegate_to: localhost
+      become: false
+      register: endpoint_scan
 
     - name: Remove the old root from the trust stores
       ansible.builtin.include_role:

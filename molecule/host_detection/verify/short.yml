@@ -1,0 +1,7 @@
+---
+# The part of long.yml that `make test` runs.
+- name: Verify that a clean host has no findings
+  ansible.builtin.import_playbook: clean_host.yml
+
+- name: Verify that an intruder is found and reported once while the log store is down
+  ansible.builtin.import_playbook: attacks.yml
