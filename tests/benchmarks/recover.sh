@@ -13,8 +13,8 @@ set -euo pipefail
 
 read -ra addresses <<<"$NODES"
 read -ra paths <<<"$CANARIES"
-mapfile -t stop <<<"$STOP"
-mapfile -t start <<<"$START"
+mapfile -t stop_commands <<<"$STOP"
+mapfile -t start_commands <<<"$START"
 # The CLI would pause for more than a second between its own retries.
 export VAULT_ADDR=${addresses[0]} VAULT_MAX_RETRIES=0 VAULT_CLIENT_TIMEOUT=600
 
@@ -49,8 +49,8 @@ require_empty() {
   [ "$status" -eq 2 ] || { echo "$VAULT_ADDR is not an empty node."; return 1; }
 }
 
-stop_node() { bash -c "${stop[$1]}"; }
-start_node() { bash -c "${start[$1]}"; }
+stop_node() { bash -c "${stop_commands[$1]}"; }
+start_node() { bash -c "${start_commands[$1]}"; }
 
 # A token that Vault issues while the node reloads its data can become invalid. Therefore, each try logs in again.
 read_canaries() {
