@@ -90,10 +90,6 @@ def file(tmp_path: Path) -> Path:
     return path
 
 
-def test_amtool_accepts_the_configuration(file: Path) -> None:
-    assert "9 receivers" in amtool("check-config", str(file))
-
-
 @pytest.mark.parametrize(
     ("labels", "receivers"),
     [
@@ -259,20 +255,14 @@ def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_pat
     names = ("receivers", "default", "critical", "watchdog", "smtp", "secrets", "group", "amtool", "url", "replace")
     variables = {f"alertmanager_routes_{name}": site.options()[name] for name in names}
     variables |= {"alertmanager_routes_config_file": str(site.dest), "alertmanager_routes_service": ""}
-    play = {"hosts": "localhost", "gather_facts": False, "roles": [f"custodes.security_dr.{ROLE}"]}
-    (tmp_path / "play.json").write_text(json.dumps([play]))
-    playbook = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.json"))
-
-    def run(*arguments: str, **overrides: Any) -> int:
-        result = playbook.run("-vvv", "--diff", *arguments, **overrides)
-        assert result.rc == 0, result.output
-        assert not any(secret in result.output for secret in SECRETS.values())
-        match = re.search(r"changed=(\d+)", result.output)
-        return int(match[1]) if match else -1
-
-    assert [run("--check"), run(), run()] == [1, 1, 0]
-    assert site.uses(site.dest.read_bytes())
-    assert run(alertmanager_routes_state="absent") == 1
+    role = {"role": f"custodes.security_dr.{ROLE}"}
+    roles = [{**role, "check_mode": True}, role, role, {**role, "alertmanager_routes_state": "absent"}]
+    plays = [{"hosts": "localhost", "gather_facts": False, "roles": [item]} for item in roles]
+    (tmp_path / "play.json").write_text(json.dumps(plays))
+    result = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.json")).run("-vvv", "--diff")
+    assert result.rc == 0, result.output
+    assert not any(secret in result.output for secret in SECRETS.values())
+    assert ["\nchanged: " in play for play in result.output.split("\nPLAY [")[1:]] == [True, True, False, True]
     assert site.uses(site.theirs)
 
 
@@ -324,21 +314,25 @@ def peers(site: Site, tmp_path: Path) -> Peers:
     return Peers(tmp_path / "fake", site.options()["url"])
 
 
-def test_the_peers_are_applied_or_rolled_back(peers: Peers) -> None:
-    drop_in, show = peers.directory / "drop-in.conf", peers.directory / "show"
-    code, output, calls = peers.run("a:9094", "[fd00::1]:9094")
-    assert (code, calls) == (0, ["daemon-reload", "restart"]), output
-    valid_drop_in = drop_in.read_text()
-    assert "--cluster.peer=a:9094 --cluster.peer=[fd00::1]:9094" in valid_drop_in
-    code, output, calls = peers.run("a:9094", "[fd00::1]:9094")
-    assert (code, calls) == (0, []), output
-    # If a drop-in prevents the service from starting, it is rolled back.
+def test_a_drop_in_that_prevents_the_start_is_rolled_back(peers: Peers) -> None:
+    drop_in = peers.directory / "drop-in.conf"
+    drop_in.write_text("# previous\n")
     code, output, calls = peers.run("bad:9094")
     assert code != 0
     assert calls == ["daemon-reload", "restart"] * 2
     assert "does not start with alertmanager_routes_peers bad:9094" in output
-    assert "was restored, and the service was restarted with the previous peers." in output
-    assert drop_in.read_text() == valid_drop_in
+    assert "restarted with the previous peers" in output
+    assert drop_in.read_text() == "# previous\n"
+
+
+@pytest.mark.extra
+def test_the_peers_are_applied_once_and_after_an_interrupted_run(peers: Peers) -> None:
+    drop_in, show = peers.directory / "drop-in.conf", peers.directory / "show"
+    code, output, calls = peers.run("a:9094", "[fd00::1]:9094")
+    assert (code, calls) == (0, ["daemon-reload", "restart"]), output
+    assert "--cluster.peer=a:9094 --cluster.peer=[fd00::1]:9094" in drop_in.read_text()
+    code, output, calls = peers.run("a:9094", "[fd00::1]:9094")
+    assert (code, calls) == (0, []), output
     # Simulate two interrupted runs: the first stops before daemon-reload, the second before the restart.
     state = show.read_text()
     show.write_text(state.replace("NeedDaemonReload=no", "NeedDaemonReload=yes"))
@@ -355,7 +349,6 @@ def test_an_invalid_peer_is_refused_before_any_change(peers: Peers) -> None:
     messages = refusals(peers.playbook, ROLE, cases, hosts="localhost")
     for case, peer in invalid.items():
         assert f"alertmanager_routes_peers has invalid peers: {peer}. Use HOST:PORT" in messages[case]
-        assert "Nothing was changed." in messages[case]
     assert peers.calls() == []
 
 

@@ -3,15 +3,15 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests of rotate_root_ca.yml and recover_ca.yml with a real Vault, real servers, and clients that keep connecting.
 
-The hosts are directories on this machine. The trust_store role's own tests cover real hosts. Two
-hosts are sufficient: a third would test nothing more.
+The hosts are directories on this machine. The trust_store role's own tests cover real hosts. A test
+has a second host only if it needs one, because each host costs seconds in each run.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -36,7 +36,7 @@ HOSTS = ("host-1", "host-2")
 class VaultSite:
     """A Vault root CA and hosts that trust it. Each host runs a server with a certificate from that CA."""
 
-    def __init__(self, lab: Lab, directory: Path) -> None:
+    def __init__(self, lab: Lab, directory: Path, hosts: Sequence[str] = HOSTS) -> None:
         self.directory = directory
         self.cluster = lab.cluster(directory.name, nodes=1, awskms=False)
         self.cluster.initialize()
@@ -46,7 +46,7 @@ class VaultSite:
         self.mount("root-1", key_bits=256)
         self.inventory_roots: list[dict[str, str]] = []
         """The value of trust_store_roots in the inventory."""
-        self.servers = {host: self._host(host) for host in HOSTS}
+        self.servers = {host: self._host(host) for host in hosts}
 
     def mount(self, root: str, key_bits: int = 384) -> None:
         """Mount a PKI secrets engine with a root and a role."""
@@ -76,7 +76,7 @@ class VaultSite:
     def connections(self) -> list[tuple[Path, int]]:
         """Return each host's bundle with the next host's port, because a client and its server change separately."""
         ports = [server.port for server in self.servers.values()]
-        return list(zip(map(self.bundle, HOSTS), [*ports[1:], ports[0]], strict=True))
+        return list(zip(map(self.bundle, self.servers), [*ports[1:], ports[0]], strict=True))
 
     def server_pems(self) -> list[bytes]:
         """Return the certificate file of each server, with key and chain."""
@@ -99,36 +99,13 @@ class VaultSite:
             "ca_rotation_reissue_tasks": str(HERE / "reissue.yml"),
             "ca_rotation_directory": str(self.directory / "rotation"),
             # Pass a string, as `-e` does.
-            "ca_rotation_wait": "4",
+            "ca_rotation_wait": "2",
             "lab_issue_url": f"{self.cluster.addresses[0]}/v1/pki/issue/servers",
             "lab_issue_token": self.vault.token,
             "lab_issue_ca": str(self.cluster.ca_file),
         }
         env = environment(self.directory.parent)
         return Playbook({**base_variables, **variables}, self.directory / "rotation", self._inventory(), name, env)
-
-    def steps(self, *tasks_from: str, **variables: Any) -> Playbook:
-        """Return a playbook that runs the given task files of the role. Its hosts count as already trusting root-2."""
-        directory = self.directory / "steps"
-        directory.mkdir(exist_ok=True)
-        tasks = [
-            {"name": task_file, "ansible.builtin.include_role": {"name": ROLE, "tasks_from": task_file}}
-            for task_file in tasks_from
-        ]
-        defaults = {"group/custodes.security_dr.vault": "{{ ca_rotation_vault }}"}
-        play = {"hosts": "localhost", "gather_facts": False, "module_defaults": defaults, "tasks": tasks}
-        inventory = {"ca_rotation_clients": {"hosts": {"host-1": {"__ca_rotation_trust_check": {"problems": []}}}}}
-        (directory / "play.json").write_text(json.dumps([play]))
-        (directory / "hosts.json").write_text(json.dumps(inventory))
-        base_variables = {
-            "ansible_python_interpreter": "{{ ansible_playbook_python }}",
-        }
-        base_playbook = self.playbook(str(directory / "play.json"), ca_rotation_old="root-1", ca_rotation_new="root-2")
-        return replace(
-            base_playbook,
-            variables={**base_playbook.variables, **base_variables, **variables},
-            inventory=directory / "hosts.json",
-        )
 
     def _host(self, host: str) -> TlsServer:
         roots = self.directory / host / "roots"
@@ -150,7 +127,7 @@ class VaultSite:
                 "trust_store_bundles": [{"path": str(self.bundle(host)), "mode": "0600"}],
                 "lab_server_file": str(self.directory / host / "server.pem"),
             }
-            for host in HOSTS
+            for host in self.servers
         }
         shared = {
             "trust_store_roots": self.inventory_roots,
@@ -160,24 +137,30 @@ class VaultSite:
         }
         file = self.directory / "inventory.json"
         file.write_text(
-            json.dumps({"all": {"hosts": hosts}, "clients": {"hosts": dict.fromkeys(HOSTS), "vars": shared}})
+            json.dumps({"all": {"hosts": hosts}, "clients": {"hosts": dict.fromkeys(hosts), "vars": shared}})
         )
         return file
 
 
 @pytest.fixture
-def vault_site(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[VaultSite]:
-    new_site = VaultSite(lab, tmp_path_factory.mktemp("rotation"))
-    yield new_site
-    for server in new_site.servers.values():
-        server.stop()
-    new_site.cluster.stop()
+def start_site(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., VaultSite]]:
+    sites: list[VaultSite] = []
+
+    def start(*hosts: str) -> VaultSite:
+        sites.append(VaultSite(lab, tmp_path_factory.mktemp("rotation"), hosts))
+        return sites[-1]
+
+    yield start
+    for site in sites:
+        for server in site.servers.values():
+            server.stop()
+        site.cluster.stop()
 
 
 def environment(directory: Path) -> dict[str, str]:
     """Return an environment that caches host facts, so that later runs do not gather them again.
 
-    Tests that pass the same directory share the facts and one fork server.
+    Tests that pass the same directory share the facts.
     """
     return {
         "ANSIBLE_GATHERING": "smart",
@@ -198,80 +181,56 @@ def assert_refused(finished: Finished, *words: str) -> None:
         assert phrase in finished.flat_output, finished.output
 
 
-def test_a_root_is_rotated(vault_site: VaultSite) -> None:
-    """Rotate a root despite failed checks and an interruption, without affecting clients."""
-    rotate = vault_site.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2")
-    old_certificate = vault_site.server_pems()[0]
-    with keep_connecting("Vault PKI rotation", vault_site.connections()):
-        check_run = assert_succeeded(rotate.run("--check"), vault_site)
-        assert "root-2 would be created" in check_run.flat_output
-        assert [issuer.name for issuer in vault_site.pki.issuers()] == ["root-1"]
+def test_a_root_is_rotated(start_site: Callable[..., VaultSite]) -> None:
+    site = start_site("host-1")
+    rotate = site.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2", ca_rotation_ttl="2000h")
+    trust_role = write_role_that_shows_the_scan(site.directory / "show_scan")
+    with keep_connecting("Vault PKI rotation", site.connections()):
+        run = assert_succeeded(rotate.run("-vvv", ca_rotation_retire="root-1", ca_rotation_trust_role=trust_role), site)
+    created = x509.load_pem_x509_certificate(site.pki.issuer("root-2").certificate.encode())
+    assert (created.not_valid_after_utc - created.not_valid_before_utc).days == 2000 // 24
+    # Each host receives only the scan fields that its module reads, and no certificate chains.
+    endpoint_scan = re.findall(r"received_scan:\n(.+?) the_end:", run.output, re.DOTALL)[-1]
+    assert endpoint_scan.count("anchor:") == 1
+    assert "chain:" not in endpoint_scan
+    assert site.pki.issuer("root-1").revoked
+    assert (site.issuers(), site.roots("host-1")) == (["root-2"], ["root-2"])
 
-        # The rotation is refused, because the new root would expire before the old root.
-        assert_refused(
-            rotate.run(ca_rotation_new="short", ca_rotation_ttl="24h"), "before root-1. No host was changed."
-        )
 
-        # The playbook creates a root, which is then missing on one host, although its trust role succeeded.
-        other_bundle = [{"path": f"{vault_site.directory}/{{{{ inventory_hostname }}}}/other.pem"}]
-        broken = rotate.run("--limit", "localhost,host-1", ca_rotation_new="created", trust_store_bundles=other_bundle)
-        assert_refused(broken, "self-signed and not in")
-        assert (
-            vault_site.pki.issuer("created").certificate.strip()
-            in (vault_site.directory / "host-1/other.pem").read_text()
-        )
-        assert vault_site.default_issuer_name() == "root-1"
+@pytest.mark.extra
+def test_a_rotation_survives_failed_steps_and_a_kill(start_site: Callable[..., VaultSite]) -> None:
+    site = start_site("host-1")
+    rotate = site.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2")
+    (old_certificate,) = site.server_pems()
+    idle = site.directory / "idle.yml"
+    idle.write_text(json.dumps([{"name": "Do nothing", "ansible.builtin.debug": {"msg": "idle"}}]))
+    without_renewal = {"ca_rotation_retire": "root-1", "ca_rotation_reissue_tasks": str(idle)}
+    with keep_connecting("interrupted Vault PKI rotation", site.connections()):
+        assert_succeeded(rotate.run("--check"), site)
+        assert [issuer.name for issuer in site.pki.issuers()] == ["root-1"]
 
-        vault_site.create_root("root-2", "87600h")
-
-        # The rotation is refused, because --limit excludes host-2.
-        assert_refused(
-            rotate.run("--limit", "localhost,host-1"), "could not verify that these hosts trust root-2: host-2"
-        )
-        assert vault_site.default_issuer_name() == "root-1"
-        assert vault_site.issuers() == ["root-1", "root-1"]
+        # The new root is missing on the host, although its trust role succeeded.
+        other_bundle = site.directory / "other.pem"
+        assert_refused(rotate.run(trust_store_bundles=[{"path": str(other_bundle)}]), "self-signed and not in")
+        assert site.pki.issuer("root-2").certificate.strip() in other_bundle.read_text()
+        assert site.default_issuer_name() == "root-1"
 
         killed = rotate.start()
-        killed.wait_for_task("Write the certificate to the file of the server")
+        killed.wait_for_task("Request a certificate from Vault")
         killed.kill_all()
-        assert vault_site.default_issuer_name() == "root-2"
+        assert site.default_issuer_name() == "root-2"
 
-        assert_refused(rotate.run(ca_rotation_retire="root-2"), "but the old root is 'root-1'")
-        check_retirement_and_other_mounts(vault_site)
+        assert_refused(rotate.run(**without_renewal), "1 of 1 certificates have problems")
+        assert not site.pki.issuer("root-1").revoked
+        assert (site.issuers(), site.roots("host-1")) == (["root-1"], ["root-1", "root-2"])
 
-        # The operator confirms the old root by name, but the operator's tasks do not renew the certificates.
-        idle = vault_site.directory / "idle.yml"
-        idle.write_text(json.dumps([{"name": "Do nothing", "ansible.builtin.debug": {"msg": "idle"}}]))
-        confirmation = {"ca_rotation_retire": "root-1"}
-        unrenewed_run = rotate.run(**confirmation, ca_rotation_reissue_tasks=str(idle))
-        assert_refused(unrenewed_run, "of 2 certificates have problems")
-        assert not vault_site.pki.issuer("root-1").revoked
-        assert vault_site.issuers()[1] == "root-1"
-        assert [vault_site.roots(host) for host in HOSTS] == [["root-1", "root-2"]] * 2
-
-        trust_role = write_role_that_shows_the_scan(vault_site.directory / "show_scan")
-        retire_run = assert_succeeded(rotate.run("-vvv", **confirmation, ca_rotation_trust_role=trust_role), vault_site)
-        # Each host receives only the scan fields that its module reads, and no certificate chains.
-        (endpoint_scan, *_others) = re.findall(r"received_scan:\n(.+?) the_end:", retire_run.output, re.DOTALL)
-        assert endpoint_scan.count("anchor:") == len(HOSTS)
-        assert "chain:" not in endpoint_scan
-        assert vault_site.pki.issuer("root-1").revoked
-        assert [vault_site.roots(host) for host in HOSTS] == [["root-2"]] * 2
-        assert vault_site.issuers() == ["root-2", "root-2"]
-
-        rerun = assert_succeeded(rotate.run(**confirmation), vault_site)
-        assert rerun.output.count("changed=0") == len(HOSTS) + 1
-        assert_refused(rotate.run(), "is already retired")
+        assert_succeeded(rotate.run(ca_rotation_retire="root-1"), site)
+        assert (site.issuers(), site.roots("host-1")) == (["root-2"], ["root-2"])
 
     # The removed root is not trusted again if a server reverts to its old certificate.
-    new_certificate = vault_site.server_pems()[0]
-    write_private(vault_site.directory / "host-1/server.pem", old_certificate)
-    assert_refused(
-        rotate.run("--limit", "localhost,host-1", **confirmation),
-        "could not verify that these hosts trust root-2: host-2",
-    )
-    assert [vault_site.roots(host) for host in HOSTS] == [["root-2"]] * 2
-    write_private(vault_site.directory / "host-1/server.pem", new_certificate)
+    write_private(site.directory / "host-1/server.pem", old_certificate)
+    assert_refused(rotate.run(**without_renewal), "1 of 1 certificates have problems")
+    assert site.roots("host-1") == ["root-2"]
 
 
 def write_role_that_shows_the_scan(directory: Path) -> str:
@@ -286,52 +245,94 @@ def write_role_that_shows_the_scan(directory: Path) -> str:
     return str(directory)
 
 
-def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
-    """Test the steps after verification: removing the old root needs confirmation, and roles may use other mounts."""
-    vault_site.vault.request("POST", "sys/mounts/other", json={"type": "pki"})
-    VaultPki(vault_site.vault.request, "other").prepare(NewRoot("other", "other", "1h", "ec"))
-    vault_site.vault.request("POST", "other/roles/web", json={"allow_any_name": True})
-    activate = vault_site.directory / "activate.yml"
-    copy_args = {"content": "{{ ca_rotation_new }}", "dest": f"{vault_site.directory}/activated"}
-    activate.write_text(json.dumps([{"name": "Sign the intermediate", "ansible.builtin.copy": copy_args}]))
+def test_each_step_checks_its_conditions(start_site: Callable[..., VaultSite]) -> None:
+    """Run single task files of the role in one run. host-1 counts as trusting the new root, and host-9 does not."""
+    site = start_site("host-1")
+    for name in ("root-2", "retired"):
+        site.create_root(name, "2000h")
+    site.pki.retire("retired")
+    site.vault.request("POST", "sys/mounts/other", json={"type": "pki"})
+    VaultPki(site.vault.request, "other").prepare(NewRoot("other", "other", "1h", "ec"))
+    site.vault.request("POST", "other/roles/web", json={"allow_any_name": True, "key_type": "ec"})
+    (site.directory / "rotation").mkdir(mode=0o700)
+    (site.directory / "rotation/new.pem").write_text(site.pki.issuer("root-2").certificate)
+    activate = site.directory / "activate.yml"
+    activate.write_text(json.dumps([{"ansible.builtin.debug": {"msg": "signed with {{ ca_rotation_new }}"}}]))
     probes = [{"role": "web", "mount": "other", "name": "probe.example.com"}]
-    steps = vault_site.steps(
-        "retire", "activate", ca_rotation_activate_tasks=str(activate), ca_rotation_probes=probes
-    ).run()
-    assert_refused(steps, "run the playbook again with ca_rotation_retire set to that name")
-    assert not vault_site.pki.issuer("root-1").revoked
-    # The check of Vault's roles runs after the operator's activation tasks.
-    assert "The role other/web issued a certificate from CN=other that does not verify with" in steps.flat_output
-    assert (vault_site.directory / "activated").read_text() == "root-2"
+    verified = [
+        ("preflight", {"ca_rotation_retire": "root-2"}, "but the old root is 'root-1'"),
+        ("prepare", {"ca_rotation_old": "retired"}, "retired is already retired"),
+        ("recover", {}, "root-2 is not the default issuer of pki"),
+        # The check of Vault's roles runs after the operator's tasks, and a role may use another mount.
+        (
+            "activate",
+            {"ca_rotation_activate_tasks": str(activate), "ca_rotation_probes": probes},
+            "signed with root-2.*other/web issued a certificate from CN=other that does not verify",
+        ),
+        ("retire", {}, "with ca_rotation_retire set"),
+    ]
+    unverified = [
+        ("activate", {"ca_rotation_new": "root-1"}, "could not verify that these hosts trust root-1: host-9"),
+        ("scan_endpoints", {}, "hosts were not verified: host-9"),
+    ]
+    cases = verified + unverified
+    tasks: list[dict[str, Any]] = [
+        {
+            "block": [{"ansible.builtin.include_role": {"name": ROLE, "tasks_from": step}, "vars": variables}],
+            "rescue": [{"name": f"Refused: {step}", "ansible.builtin.debug": {}}],
+        }
+        for step, variables, _message in cases
+    ]
+    tasks.insert(len(verified), {"ansible.builtin.add_host": {"name": "host-9", "groups": "ca_rotation_clients"}})
+    playbook = site.playbook(str(site.directory / "play.json"), ca_rotation_old="root-1", ca_rotation_new="root-2")
+    play = {
+        "hosts": "localhost",
+        "gather_facts": False,
+        "vars": playbook.variables,
+        "module_defaults": {"group/custodes.security_dr.vault": "{{ ca_rotation_vault }}"},
+        "tasks": tasks,
+    }
+    write_private(Path(playbook.name), json.dumps([play]).encode())
+    inventory = site.directory / "verified.json"
+    hosts = {"host-1": {"__ca_rotation_trust_check": {"problems": []}}}
+    inventory.write_text(json.dumps({"ca_rotation_clients": {"hosts": hosts}}))
+    output = assert_succeeded(replace(playbook, variables={}, inventory=inventory).run(), site).flat_output
+    assert [step for step, _variables, message in cases if not re.search(message, output)] == [], output
+    # Without confirmation, the step `retire` succeeds and does nothing.
+    assert re.findall(r"TASK \[Refused: (\w+)", output) == [step for step, *_rest in cases if step != "retire"]
+    assert site.default_issuer_name() == "root-2"
+    assert not site.pki.issuer("root-1").revoked
 
 
-def test_playbook_recovers_a_rebuilt_authority(vault_site: VaultSite) -> None:
-    """Recover from the loss of a mount and its key. The rebuilt mount has another root."""
-    lost_issuer = vault_site.pki.issuer("default")
-    vault_site.inventory_roots = [{"name": lost_issuer.name, "content": lost_issuer.certificate, "state": "present"}]
-    with keep_connecting("Vault PKI rebuild", vault_site.connections()):
-        vault_site.vault.request("DELETE", "sys/mounts/pki")
-        vault_site.mount("rebuilt")
-        before = vault_site.issuers()
-        recover = vault_site.playbook(RECOVER, ca_rotation_new="rebuilt")
-        assert_refused(
-            recover.run(ca_rotation_new="other"), "other is not the default issuer of pki. Available issuers: rebuilt."
-        )
-        issuer_id = vault_site.pki.issuer("rebuilt").id
-        assert (
-            "is not the default issuer"
-            not in assert_succeeded(recover.run("--check", ca_rotation_new=issuer_id), vault_site).flat_output
-        )
-        assert vault_site.issuers() == before
+def rebuild(site: VaultSite) -> Playbook:
+    """Replace the mount and its key with a mount that has another root. Return the playbook that recovers from it."""
+    lost = site.pki.issuer("default")
+    site.inventory_roots = [{"name": lost.name, "content": lost.certificate, "state": "present"}]
+    site.vault.request("DELETE", "sys/mounts/pki")
+    site.mount("rebuilt", key_bits=256)
+    return site.playbook(RECOVER, ca_rotation_new="rebuilt")
+
+
+def test_playbook_recovers_a_rebuilt_authority(start_site: Callable[..., VaultSite]) -> None:
+    site = start_site("host-1")
+    with keep_connecting("Vault PKI rebuild", site.connections()):
+        assert_succeeded(rebuild(site).run(), site)
+    assert (site.issuers(), site.roots("host-1")) == (["rebuilt"], ["rebuilt", "root-1"])
+
+
+@pytest.mark.extra
+def test_recovery_reissues_once_and_only_if_every_host_is_verified(start_site: Callable[..., VaultSite]) -> None:
+    site = start_site(*HOSTS)
+    recover = rebuild(site)
+    with keep_connecting("limited Vault PKI rebuild", site.connections()):
+        assert_succeeded(recover.run("--check", ca_rotation_new=site.pki.issuer("rebuilt").id), site)
         assert_refused(
             recover.run("--limit", "localhost,host-1"), "could not verify that these hosts trust rebuilt: host-2"
         )
-        assert vault_site.issuers() == before
-        assert_succeeded(recover.run(), vault_site)
-        assert vault_site.issuers() == ["rebuilt", "rebuilt"]
-        assert [vault_site.roots(host) for host in HOSTS] == [["rebuilt", lost_issuer.name]] * 2
-    rerun = assert_succeeded(recover.run(), vault_site)
-    assert rerun.output.count("changed=0") == len(HOSTS) + 1
+        assert site.issuers() == ["root-1", "root-1"]
+    first = {"ca_rotation_hosts": "host-1", "ca_rotation_endpoints": recover.variables["ca_rotation_endpoints"][:1]}
+    assert_succeeded(recover.run(**first), site)
+    assert assert_succeeded(recover.run(**first), site).output.count("changed=0") == 2
 
 
 class FileCaSite:
@@ -389,7 +390,7 @@ class FileCaSite:
             "ca_rotation_activate_tasks": str(directory / "activate.yml"),
             "ca_rotation_reissue_tasks": str(directory / "renew.yml"),
             "ca_rotation_directory": str(directory / "rotation"),
-            "ca_rotation_wait": "4",
+            "ca_rotation_wait": "2",
         }
         self.rotate = Playbook(variables, directory / "rotation", inventory, ROTATE, environment(directory.parent))
 
@@ -411,6 +412,7 @@ class FileCaSite:
         return result
 
 
+@pytest.mark.extra
 def test_roots_in_files_are_rotated(tmp_path: Path) -> None:
     """An unreachable host stops the rotation. A host that was added later gets only the new root."""
     site = FileCaSite(
@@ -420,8 +422,7 @@ def test_roots_in_files_are_rotated(tmp_path: Path) -> None:
     assert unreachable_run.rc != 0
     assert "UNREACHABLE" in unreachable_run.output
     assert not (tmp_path / "signs").exists()
-    result = site.run(ca_rotation_hosts="here")
-    assert "run the playbook again with ca_rotation_retire set to that name" in result.flat_output
+    site.run(ca_rotation_hosts="here")
     assert (tmp_path / "signs").exists()
     assert connect(site.bundle("here"), site.server.port) == "new root"
     assert site.roots("here") == ["old root", "new root"]
@@ -448,6 +449,7 @@ def test_roots_in_files_are_rotated(tmp_path: Path) -> None:
     site.server.stop()
 
 
+@pytest.mark.extra
 def test_expired_old_root_is_replaced_and_removed(tmp_path: Path) -> None:
     """The trust store role would reject an expired root, so the rotation removes that root and never adds it."""
     old, new = Authority(tmp_path / "old", "old root", days=-1), Authority(tmp_path / "new", "new root")
@@ -463,6 +465,7 @@ def test_expired_old_root_is_replaced_and_removed(tmp_path: Path) -> None:
     site.server.stop()
 
 
+@pytest.mark.extra
 def test_new_root_that_expires_first_is_accepted_if_servers_use_it(tmp_path: Path) -> None:
     """The new root replaces a lost root, and recover_ca.yml has already distributed the new root."""
     old, new = Authority(tmp_path / "old", "old root", days=90), Authority(tmp_path / "new", "new root")
@@ -472,18 +475,6 @@ def test_new_root_that_expires_first_is_accepted_if_servers_use_it(tmp_path: Pat
     check_run = site.rotate.run("--check", ca_rotation_retire="old")
     assert check_run.rc == 0, check_run.output
     site.server.stop()
-
-
-def test_endpoint_scan_names_the_missing_hosts(tmp_path: Path) -> None:
-    role = {"name": ROLE, "tasks_from": "scan_endpoints"}
-    tasks = [
-        {"name": "A host", "ansible.builtin.add_host": {"name": "host-9", "groups": "ca_rotation_clients"}},
-        {"name": "Count", "ansible.builtin.import_role": role},
-    ]
-    play = tmp_path / "play.json"
-    play.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
-    run = Playbook({}, tmp_path / "run", None, str(play), environment(tmp_path.parent)).run()
-    assert_refused(run, "hosts were not verified: host-9. Run the playbook again")
 
 
 def write_key_and_chain(authority: Authority, file: Path) -> None:

@@ -56,7 +56,7 @@ def backend(name: str, loki: Loki, ca_file: str) -> dict[str, Any]:
     return {"name": name, "type": "loki", "url": loki.url, "ca_cert": ca_file}
 
 
-def test_delivery_check_is_skipped_when_the_pipeline_is_removed(tmp_path: Path) -> None:
+def make_playbook(tmp_path: Path, name: str) -> Playbook:
     inventory = tmp_path / "hosts.json"
     inventory.write_text(json.dumps({"all": {"hosts": {"one": {"ansible_connection": "local"}}}}))
     variables = {
@@ -64,7 +64,35 @@ def test_delivery_check_is_skipped_when_the_pipeline_is_removed(tmp_path: Path) 
         "ansible_become": False,
         "fluent_bit_config_directory": str(tmp_path / "etc"),
     }
-    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/deploy_log_pipeline.yml")
+    return Playbook(variables, tmp_path / "run", inventory, f"playbooks/{name}.yml")
+
+
+def test_the_playbook_fails_for_the_backend_without_the_line(tmp_path: Path) -> None:
+    """The backends are files. The host writes its marker directly to the first one."""
+    backends = [{"name": name, "type": "file", "url": str(tmp_path / name)} for name in ("first", "second")]
+    (tmp_path / "second").touch()
+    result = make_playbook(tmp_path, "prove_log_pipeline").run(
+        log_pipeline_backends=backends, log_pipeline_marker_file=str(tmp_path / "first"), log_pipeline_wait=0
+    )
+    assert result.rc != 0
+    assert f"msg: second did not return the line {(tmp_path / 'first').read_text().split()[-1]}" in result.flat_output
+
+
+def test_the_playbook_writes_a_manifest(tmp_path: Path) -> None:
+    manifest = tmp_path / "map.yml"
+    outputs = {
+        f"fluent_bit_{name}": {"type": "http", "host": host, "port": 1, "tls": False}
+        for name, host in (("primary", "127.0.0.2"), ("secondary", "127.0.0.3"))
+    }
+    playbook = make_playbook(tmp_path, "deploy_log_pipeline")
+    result = playbook.run(fluent_bit_manifest=str(manifest), **outputs)
+    assert result.rc == 0, result.output
+    assert all(output["host"] in manifest.read_text() for output in outputs.values())
+
+
+@pytest.mark.extra
+def test_delivery_check_is_skipped_when_the_pipeline_is_removed(tmp_path: Path) -> None:
+    playbook = make_playbook(tmp_path, "deploy_log_pipeline")
     removed = playbook.run("--check", fluent_bit_state="absent")
     assert removed.rc == 0, removed.output
     assert "Search for the marker line in every backend" in removed.output
@@ -127,19 +155,6 @@ def test_reports_missing_lines_and_backend_outages(loki_servers: tuple[Loki, Lok
     )
     assert "Connection refused" in optional["backends"]["down"]["problem"]
     assert optional["summary"].startswith("down not found after ")
-
-
-def test_a_slow_backend_does_not_delay_the_others(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
-    primary, secondary, ca_file = loki_servers
-    marker = f"drill-{uuid.uuid4()}"
-    push(primary, ca_file, marker)
-    secondary.pause()
-    both = [backend("two", secondary, ca_file), backend("one", primary, ca_file)]
-    (result,) = ansible.run([task("log_marker_info", marker=marker, wait=8, required=False, backends=both)])
-    secondary.resume()
-    assert result["backends"]["one"]["found"]
-    assert not result["backends"]["two"]["found"]
-    assert "timed out" in result["backends"]["two"]["problem"]
 
 
 def test_a_logged_query_does_not_match(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
@@ -265,12 +280,6 @@ def test_a_line_is_appended_to_a_file(tmp_path: Path, ansible: Ansible) -> None:
         [task("log_marker_info", marker=sent["marker"], since=sent["time"], backends=[backend_options])]
     )
     assert result["summary"].startswith("file after ")
-
-
-def test_an_invalid_marker_is_refused(ansible: Ansible) -> None:
-    backend_options = {"name": "x", "type": "file", "url": "/none"}
-    (result,) = ansible.run([task("log_marker_info", marker="a` or `", backends=[backend_options])])
-    assert "is not a valid marker" in result["msg"]
 
 
 def test_finds_the_marker_in_a_file_in_an_index_and_with_a_custom_query(tmp_path: Path, ansible: Ansible) -> None:

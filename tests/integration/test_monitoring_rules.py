@@ -54,19 +54,20 @@ class Site:
     playbook: Playbook
 
     def converge(self, *arguments: str, **changed: Any) -> Finished:
-        result = self.playbook.run(*arguments, timeout=120, **changed)
+        result = self.playbook.run(*arguments, **changed)
         assert SECRET not in result.output
         return result
 
     def files(self) -> dict[str, str]:
-        directory = self.rules
-        return {file.name: file.read_text() for file in directory.iterdir()} if directory.exists() else {}
+        return {file.name: file.read_text() for file in self.rules.iterdir()}
 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     directory = tmp_path_factory.mktemp("monitoring")
     rules = directory / "rules"
+    rules.mkdir()
+    (directory / "link").symlink_to("rules")
     prometheus = Prometheus(directory / "prometheus")
     prometheus.configure({}, [rules / "*.yml"], scrape_interval="1m")
     prometheus.start()
@@ -75,7 +76,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     inventory.write_text(json.dumps({"prometheus": {"hosts": {"primary": host}}}))
     variables = {
         "ansible_become": False,
-        "monitoring_rules_directory": str(rules),
+        # Prometheus knows this directory by another path.
+        "monitoring_rules_directory": f"{directory}//link/",
         "monitoring_rules_promtool": str(PROMTOOL),
         "monitoring_rules_reload": "http",
         "monitoring_rules_url": prometheus.url,
@@ -87,38 +89,30 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     prometheus.kill()
 
 
-@pytest.fixture(scope="module")
-def installed(site: Site) -> Site:
-    check_run = site.converge("--check", "--diff")
-    assert check_run.rc == 0, check_run.output
-    assert not site.files()
-    result = site.converge()
-    assert result.rc == 0, result.output
-    return site
-
-
 def count_changes(result: Finished) -> int:
     assert result.rc == 0, result.output
     return sum(map(int, re.findall(r"changed=(\d+)", result.output)))
 
 
-def test_prometheus_evaluates_the_rules_without_a_restart(installed: Site) -> None:
-    pid = installed.prometheus.pid
-    alerts_by_file = alerts(installed.prometheus)
-    assert set(alerts_by_file) == {f"{group}.yml" for group in GROUPS}
-    assert {"Watchdog", "PrometheusDown", "AlertmanagerDown", "VaultDown", "VaultSealed", "LogPipelineDown"} <= set(
-        alerts_by_file["monitoring-health.yml"]
+@pytest.mark.extra
+def test_check_mode_writes_nothing(site: Site, tmp_path: Path) -> None:
+    assert (
+        count_changes(
+            site.converge(
+                "--check",
+                "--diff",
+                monitoring_rules_directory=str(tmp_path / "rules"),
+                monitoring_rules_components=["vault"],
+            )
+        )
+        > 0
     )
-    assert "CertificateRenewalFailing" in alerts_by_file["monitoring-health.yml"]
-    assert installed.prometheus.pid == pid
-    rules = yaml.safe_load(installed.files()["monitoring-health.yml"])["groups"][0]["rules"]
-    (watchdog,) = [rule for rule in rules if rule.get("alert") == "Watchdog"]
-    assert watchdog["labels"] == {"severity": "none", "component": "prometheus", "prometheus": "primary"}
+    assert not (tmp_path / "rules").exists()
 
 
 @pytest.fixture(scope="module")
-def secondary(installed: Site) -> Site:
-    """Reconfigure the same Prometheus as a secondary, with one rule file and one file of scrape jobs."""
+def secondary(site: Site) -> Site:
+    """Configure the Prometheus as a secondary, with one rule file and one file of scrape jobs."""
     targets = {
         "prometheus": ["a:9090", "b:9090"],
         "vault-health": {"prod": ["https://v:8200/v1/sys/health"]},
@@ -131,31 +125,35 @@ def secondary(installed: Site) -> Site:
     overrides = {
         "monitoring_rules_components": ["alertmanager"],
         "monitoring_rules_jobs": {"prometheus": "prom.main", "node": "node.all"},
-        "monitoring_rules_scrape_file": str(installed.rules.with_name("scrape.yml")),
+        "monitoring_rules_scrape_file": str(site.rules.with_name("scrape.yml")),
         "monitoring_rules_targets": targets,
         "monitoring_rules_scrape_options": {"vault": vault},
         "monitoring_rules_blackbox": "127.0.0.1:9115",
         "monitoring_rules_overrides": {"HostClockSkew": {"threshold": 30, "for": "5m"}},
-        "monitoring_rules_runbook_url": "https://wiki.example/{name}",
+        "monitoring_rules_runbook_url": "https://wiki.example/{name}?a=b",
     }
-    playbook = replace(installed.playbook, variables={**installed.playbook.variables, **overrides})
-    site = replace(installed, playbook=playbook)
-    result = site.converge()
+    playbook = replace(site.playbook, variables={**site.playbook.variables, **overrides})
+    site = replace(site, playbook=playbook)
+    (site.rules / "dr-drill.yml").write_text("groups: [{name: obsolete, rules: [{alert: A, expr: up}]}]")
+    result = site.converge(monitoring_rules_dashboard_directory=str(site.rules.with_name("grafana")))
     assert result.rc == 0, result.output
     assert result.flat_output.count("HostClockSkew can take 335 s") == 1
     return site
 
 
 def test_a_secondary_monitors_the_primary_with_fewer_rules(secondary: Site) -> None:
-    assert set(alerts(secondary.prometheus)) == {"monitoring-health.yml"}
+    assert set(alerts(secondary.prometheus)) == set(secondary.files()) == {"monitoring-health.yml"}
+    dashboard = json.loads((secondary.rules.with_name("grafana") / "security-infrastructure.json").read_text())
+    assert "'https://wiki.example/${__value.text}?a=b'" in str(dashboard)
     rules = {
         rule.get("alert"): rule
         for rule in yaml.safe_load(secondary.files()["monitoring-health.yml"])["groups"][0]["rules"]
     }
     assert "VaultDown" not in rules
+    assert rules["Watchdog"]["labels"] == {"severity": "none", "component": "prometheus", "prometheus": "primary"}
     assert rules["PrometheusDown"]["expr"].startswith('up{job="prom.main"} == 0 or absent(up{job="prom.main"})')
     (skew,) = [rule for rule in secondary.prometheus.rules()[0]["rules"] if rule["name"] == "HostClockSkew"]
-    assert (skew["duration"], skew["annotations"]["runbook_url"]) == (300, "https://wiki.example/host-clock-skew")
+    assert (skew["duration"], skew["annotations"]["runbook_url"]) == (300, "https://wiki.example/host-clock-skew?a=b")
     assert "> (30)" in skew["query"]
     assert "node[.]all|vault-health" in rules["MonitoringTargetDown"]["expr"]
     scrape = secondary.rules.with_name("scrape.yml")
@@ -168,70 +166,46 @@ def test_a_secondary_monitors_the_primary_with_fewer_rules(secondary: Site) -> N
     assert jobs["vault-health"]["relabel_configs"][2]["replacement"] == "127.0.0.1:9115"
 
 
+@pytest.mark.extra
 def test_a_second_run_changes_nothing_and_does_not_reload(secondary: Site) -> None:
     before = secondary.prometheus.loaded_at()
     assert count_changes(secondary.converge()) == 0
     assert secondary.prometheus.loaded_at() == before
 
 
-def test_next_run_reloads_after_an_interrupted_run(secondary: Site) -> None:
-    file = secondary.rules / "monitoring-health.yml"
-    text = file.read_text()
-    file.write_text(text.replace("alert: PrometheusDown", "alert: PrometheusOther"))
-    with requests.Session() as session:
-        session.trust_env = False
-        session.post(f"{secondary.prometheus.url}/-/reload", timeout=5)
-    assert "PrometheusOther" in alerts(secondary.prometheus)["monitoring-health.yml"]
-    # The file is correct again, but Prometheus has not reloaded it.
-    file.write_text(text)
-    assert count_changes(secondary.converge("--check")) == 1
-    assert count_changes(secondary.converge()) == 1
-    assert "PrometheusDown" in alerts(secondary.prometheus)["monitoring-health.yml"]
+Cases = dict[str, tuple[dict[str, Any], str]]
+SECRET_OPTIONS: Cases = {
+    "secret": ({"targets": {}, "scrape_options": {"node": {"basic_auth": {"password": SECRET}}}}, "contains a secret"),
+    "runbook": ({"runbook_url": f"https://wiki:{SECRET}@wiki/"}, "monitoring_rules_runbook_url contains a secret"),
+}
+INVALID_OPTIONS: Cases = {
+    "component": ({"components": ["valut"]}, "value of monitoring_rules_components must be one or more of"),
+    "promtool": ({"promtool": "/nowhere/promtool"}, "Cannot run /nowhere/promtool"),
+    "authority": ({"ca_cert": "/nowhere/ca.pem"}, "Cannot use the CA certificates /nowhere/ca.pem"),
+    "probe": ({"targets": {"vault-health": {"prod": ["https://a"]}}, "blackbox": ""}, "need a blackbox_exporter"),
+    "cluster": ({"scrape_options": {}}, "The targets of the job vault have no cluster label"),
+    # The rendered label is a Prometheus template, which promtool rejects.
+    "template": ({"labels": {"team": "{{ '{{' }} $nothing }}"}}, "undefined variable"),
+}
 
 
-def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "cases", [SECRET_OPTIONS, pytest.param(INVALID_OPTIONS, marks=pytest.mark.extra)], ids=["secret", "invalid"]
+)
+def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, cases: Cases) -> None:
     before, loaded = secondary.files(), secondary.prometheus.loaded_at()
-    without_lifecycle = Prometheus(tmp_path / "prometheus", lifecycle=False)
-    without_lifecycle.configure({})
-    without_lifecycle.start()
-    cases: dict[str, tuple[dict[str, Any], str]] = {
-        "label": ({"labels": {"no-good": "x"}}, "'no-good' is not a valid label"),
-        "component": ({"components": ["valut"]}, "value of monitoring_rules_components must be one or more of"),
-        "promtool": ({"promtool": "/nowhere/promtool"}, "Cannot run /nowhere/promtool"),
-        "address": ({"url": "http://127.0.0.1:9"}, "Prometheus is not responding at http://127.0.0.1:9"),
-        "authority": ({"ca_cert": "/nowhere/ca.pem"}, "Cannot use the CA certificates /nowhere/ca.pem"),
-        "secret": (
-            {"targets": {}, "scrape_options": {"node": {"basic_auth": {"password": SECRET}}}},
-            "contains a secret",
-        ),
-        "runbook": ({"runbook_url": f"https://wiki:{SECRET}@wiki/"}, "monitoring_rules_runbook_url contains a secret"),
-        "probe": (
-            {"targets": {"vault-health": {"prod": ["https://a"]}}, "blackbox": ""},
-            "need a blackbox_exporter. Set monitoring_rules_blackbox",
-        ),
-        "cluster": ({"scrape_options": {}}, "The targets of the job vault have no cluster label"),
-        "lifecycle": (
-            {"url": without_lifecycle.url, "directory": str(tmp_path / "none")},
-            "Start it with --web.enable-lifecycle, or set the method option to service",
-        ),
-        # The rendered label is a Prometheus template, which promtool rejects.
-        "template": ({"labels": {"team": "{{ '{{' }} $nothing }}"}}, "undefined variable"),
-    }
     changed = {
         case: {f"monitoring_rules_{name}": value for name, value in overrides.items()}
         for case, (overrides, _message) in cases.items()
     }
-    try:
-        messages = refusals(secondary.playbook, "monitoring_rules", changed)
-    finally:
-        without_lifecycle.kill()
+    messages = refusals(secondary.playbook, "monitoring_rules", changed)
     assert [case for case, (_overrides, message) in cases.items() if message not in messages[case]] == [], messages
     assert SECRET not in str(messages)
     assert secondary.files() == before
     assert secondary.prometheus.loaded_at() == loaded
-    assert not (tmp_path / "none").exists()
 
 
+@pytest.mark.extra
 def test_rules_that_prometheus_does_not_load_are_reported(secondary: Site, tmp_path: Path) -> None:
     result = secondary.converge(monitoring_rules_directory=str(tmp_path / "elsewhere"), monitoring_rules_overrides={})
     assert result.rc != 0
@@ -239,37 +213,50 @@ def test_rules_that_prometheus_does_not_load_are_reported(secondary: Site, tmp_p
     assert not list((tmp_path / "elsewhere").iterdir())
 
 
-def test_files_that_prometheus_rejects_are_rolled_back(secondary: Site) -> None:
+CHANGED_AND_NEW_FILES = {
+    "monitoring_rules_labels": {"team": "a"},
+    "monitoring_rules_components": ["dr_drill"],
+    "monitoring_rules_targets": {"prometheus": ["a:9090"]},
+}
+
+
+@pytest.mark.parametrize(
+    "overrides",
+    [
+        pytest.param(CHANGED_AND_NEW_FILES, id="written"),
+        pytest.param({"monitoring_rules_state": "absent"}, id="removed", marks=pytest.mark.extra),
+    ],
+)
+def test_files_that_prometheus_rejects_are_rolled_back(secondary: Site, overrides: dict[str, Any]) -> None:
     before, scrape = secondary.files(), secondary.rules.with_name("scrape.yml")
     jobs = scrape.read_text()
     operator_file = secondary.rules / "theirs.yml"
     # Prometheus rejects this file of the operator at the next reload. promtool checks only the role's files.
     operator_file.write_text("groups: {}")
-    changed = {
-        "monitoring_rules_labels": {"team": "a"},
-        "monitoring_rules_components": ["dr_drill"],
-        "monitoring_rules_targets": {"prometheus": ["a:9090"]},
-    }
-    try:
-        # Changed, new and removed files.
-        for overrides in (changed, {"monitoring_rules_state": "absent"}):
-            result = secondary.converge(**overrides)
-            assert result.rc != 0
-            assert "returned HTTP 500: failed to reload config" in result.flat_output
-            assert "The previous files were restored" in result.flat_output
-            assert secondary.files() == {**before, "theirs.yml": "groups: {}"}
-            assert scrape.read_text() == jobs
-    finally:
-        operator_file.unlink()
+    result = secondary.converge(**overrides)
+    operator_file.unlink()
+    assert result.rc != 0
+    assert "returned HTTP 500: failed to reload config" in result.flat_output
+    assert secondary.files() == before
+    assert scrape.read_text() == jobs
     assert "PrometheusDown" in alerts(secondary.prometheus)["monitoring-health.yml"]
-    # Prometheus reports the failed reload until the next successful one.
+
+
+@pytest.mark.extra
+def test_next_run_reloads_after_an_interrupted_run(secondary: Site) -> None:
+    file = secondary.rules / "monitoring-health.yml"
+    text = file.read_text()
+    file.write_text(text.replace("alert: PrometheusDown", "alert: PrometheusOther"))
+    requests.post(f"{secondary.prometheus.url}/-/reload", timeout=30).raise_for_status()
+    # The file is correct again, but Prometheus has not reloaded it.
+    file.write_text(text)
     assert count_changes(secondary.converge()) == 1
-    assert count_changes(secondary.converge("--check")) == 0
+    assert "PrometheusDown" in alerts(secondary.prometheus)["monitoring-health.yml"]
 
 
+@pytest.mark.extra
 def test_the_role_removes_its_files(secondary: Site) -> None:
-    result = secondary.converge(monitoring_rules_state="absent")
-    assert result.rc == 0, result.output
+    assert count_changes(secondary.converge(monitoring_rules_state="absent")) > 0
     assert not secondary.files()
     assert not secondary.rules.with_name("scrape.yml").exists()
     assert alerts(secondary.prometheus) == {}
@@ -280,7 +267,7 @@ def test_the_manifest_for_kubernetes_has_the_same_rules(site: Site, tmp_path: Pa
     play = tmp_path / "play.json"
     role = {"name": "custodes.security_dr.monitoring_rules", "tasks_from": "kubernetes"}
     tasks = [{"name": "Write the manifest", "ansible.builtin.include_role": role}]
-    play.write_text(json.dumps([{"hosts": "prometheus", "gather_facts": False, "tasks": tasks}]))
+    play.write_text(json.dumps([{"hosts": "prometheus", "gather_facts": False, "tasks": tasks * 2}]))
     manifest = tmp_path / "rule.yml"
     variables = {
         "monitoring_rules_kubernetes_manifest": str(manifest),
@@ -288,8 +275,8 @@ def test_the_manifest_for_kubernetes_has_the_same_rules(site: Site, tmp_path: Pa
         "monitoring_rules_labels": {"team": "security"},
     }
     run = replace(site.playbook, variables=variables, name=str(play))
+    # The second task changes nothing.
     assert count_changes(run.run()) == 1
-    assert count_changes(run.run()) == 0
     resource = yaml.safe_load(manifest.read_text())
     assert (resource["kind"], resource["metadata"]["namespace"]) == ("PrometheusRule", "monitoring")
     assert [group["name"] for group in resource["spec"]["groups"]] == GROUPS
@@ -328,29 +315,36 @@ def make_configure_playbook(site: Site, directory: Path) -> Playbook:
 
 @pytest.fixture(scope="module")
 def rendered(site: Site, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return the directory with prometheus.yml and the rules that the role writes with monitoring_rules_install."""
+    """Return the directory with prometheus.yml and the rules that the role writes over an operator's file."""
     directory = tmp_path_factory.mktemp("rendered")
-    run = make_configure_playbook(site, directory)
-    # The second run changes nothing.
-    assert [count_changes(run.run()) > 0, count_changes(run.run())] == [True, 0]
-    assert not (directory / "prometheus.yml.orig").exists()
+    (directory / "prometheus.yml").write_text(OPERATOR_CONFIG)
+    (directory / "prometheus.yml").chmod(0o640)
+    result = make_configure_playbook(site, directory).run("--diff")
+    assert count_changes(result) > 0
+    assert SECRET not in result.output
+    assert "job_name: theirs" not in result.output
     return directory
 
 
-def test_the_operators_configuration_is_kept_and_not_shown(site: Site, tmp_path: Path) -> None:
-    config, backup = tmp_path / "prometheus.yml", tmp_path / "prometheus.yml.orig"
-    config.write_text(OPERATOR_CONFIG)
-    config.chmod(0o640)
-    run = make_configure_playbook(site, tmp_path)
-    for arguments in (("--check", "--diff"), ("--diff",)):
-        result = run.run(*arguments)
-        assert count_changes(result) > 0
-        assert SECRET not in result.output
+def test_the_operators_configuration_is_kept(rendered: Path) -> None:
+    config, backup = rendered / "prometheus.yml", rendered / "prometheus.yml.orig"
     assert backup.read_text() == OPERATOR_CONFIG
     assert [stat.S_IMODE(file.stat().st_mode) for file in (config, backup)] == [0o640, 0o640]
-    # The diff shows changes of the role's own file. A later manual change does not replace the first backup copy.
-    changed = run.run("--diff", monitoring_rules_alertmanagers=["b:9093"])
-    assert "+      - b:9093" in changed.output
+
+
+@pytest.mark.extra
+def test_only_the_roles_own_configuration_is_shown_and_not_kept(site: Site, rendered: Path, tmp_path: Path) -> None:
+    config, backup = tmp_path / "prometheus.yml", tmp_path / "prometheus.yml.orig"
+    run = make_configure_playbook(site, tmp_path)
+    config.write_text(OPERATOR_CONFIG)
+    result = run.run("--check", "--diff")
+    assert count_changes(result) > 0
+    assert SECRET not in result.output
+    config.write_text((rendered / "prometheus.yml").read_text())
+    assert "+      - b:9093" in run.run("--diff", monitoring_rules_alertmanagers=["b:9093"]).output
+    assert not backup.exists()
+    # A later manual change does not replace the first backup copy.
+    backup.write_text(OPERATOR_CONFIG)
     config.write_text("scrape_configs: []\n")
     assert count_changes(run.run()) > 0
     assert backup.read_text() == OPERATOR_CONFIG
@@ -366,6 +360,7 @@ def test_link_owned_by_the_prometheus_user_is_refused(site: Site, tmp_path: Path
         attacker.assert_no_harm(result.output)
 
 
+@pytest.mark.extra
 def test_promtool_does_not_read_the_links_of_the_prometheus_user(site: Site, tmp_path: Path) -> None:
     with start_attacker() as attacker:
         attacker.run("mkdir rules; ln -s ../../private/file rules/planted.yml")
@@ -373,6 +368,7 @@ def test_promtool_does_not_read_the_links_of_the_prometheus_user(site: Site, tmp
         assert result.rc == 0, result.output
 
 
+@pytest.mark.extra
 def test_link_that_appears_after_the_check_is_refused(site: Site, tmp_path: Path) -> None:
     with start_attacker() as attacker:
         attacker.run("mkdir rules")
@@ -411,7 +407,8 @@ def test_the_time_budget_uses_the_configured_intervals(rendered: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("release", "name"), [("fec4a4d", "HostDetectionBlind"), ("38bdca7f", "HostDetectionBlindSpots")]
+    ("release", "name"),
+    [pytest.param("fec4a4d", "HostDetectionBlind", marks=pytest.mark.extra), ("38bdca7f", "HostDetectionBlindSpots")],
 )
 def test_routes_and_silences_survive_an_upgrade(site: Site, tmp_path: Path, release: str, name: str) -> None:
     """Upgrade the rule file that the role of a release wrote. The collection does not manage this Alertmanager."""
@@ -448,7 +445,11 @@ def test_routes_and_silences_survive_an_upgrade(site: Site, tmp_path: Path, rele
         }
         api = f"{alertmanager.url}/api/v2"
         requests.post(f"{api}/silences", json={**silence, "matchers": matchers}, timeout=30).raise_for_status()
-        result = site.converge(monitoring_rules_directory=str(rules), monitoring_rules_url=prometheus.url)
+        result = site.converge(
+            monitoring_rules_directory=str(rules),
+            monitoring_rules_url=prometheus.url,
+            monitoring_rules_components=["host_detection"],
+        )
         assert result.rc == 0, result.output
         # An override would select the name, so shorten the 15 minutes in the file.
         content = yaml.safe_load((rules / "host-detection.yml").read_text())

@@ -8,10 +8,8 @@ A mount namespace with a bind mount simulates a container.
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
-import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -19,8 +17,6 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import rule_files
-from lab.debian import debian_program
-from lab.playbook import Playbook
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
 from unit.modules.runner import Runner
@@ -157,26 +153,10 @@ def test_targets_without_a_cluster_label_are_refused(start: Start, reload: Runne
     assert "C" not in [rule["name"] for group in server.rules() for rule in group["rules"]]
 
 
-def test_role_keeps_the_rules_that_a_container_has_loaded(start: Start, rules: Path, tmp_path: Path) -> None:
-    server = start("inside/*.yml", mount=("rules", "inside"))
-    inventory = tmp_path / "inventory.json"
-    host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_become": False}
-    inventory.write_text(json.dumps({"prometheus": {"hosts": {"primary": host}}}))
-    variables = {
-        "ansible_become": False,
-        "monitoring_rules_directory": f"{tmp_path}//link/",
-        "monitoring_rules_promtool": str(debian_program("prometheus", "promtool")),
-        "monitoring_rules_reload": "http",
-        "monitoring_rules_url": server.url,
-    }
-    variables["monitoring_rules_dashboard_directory"] = str(tmp_path / "grafana")
-    variables["monitoring_rules_runbook_url"] = "https://wiki.example.com/{name}?a=b"
-    obsolete = rules.with_name("dr-drill.yml")
-    write_rules(obsolete, alert="C")
-    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/deploy_monitoring.yml")
-    run = playbook.run(monitoring_rules_components=["vault", "certificates"])
-    assert run.rc == 0, run.output
-    assert {group["file"] for group in server.rules()} == {"inside/a.yml", "inside/monitoring-health.yml"}
-    assert not obsolete.exists()
-    dashboard = json.loads((tmp_path / "grafana/security-infrastructure.json").read_text())
-    assert "'https://wiki.example.com/${__value.text}?a=b'" in str(dashboard)
+def test_a_server_without_the_lifecycle_api_is_refused_in_check_mode(reload: Runner, tmp_path: Path) -> None:
+    server = Prometheus(tmp_path, lifecycle=False)
+    server.start()
+    try:
+        assert "--web.enable-lifecycle" in reload.fails(check=True, url=server.url)["msg"]
+    finally:
+        server.kill()

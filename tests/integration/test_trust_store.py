@@ -222,7 +222,7 @@ def test_hooks_learn_of_a_removal(debian: Debian, pki: Callable[[str], Authority
 
 
 @needs_keytool
-@pytest.mark.parametrize("kind", ["PKCS12", "JKS"])
+@pytest.mark.parametrize("kind", ["PKCS12", pytest.param("JKS", marks=pytest.mark.extra)])
 def test_manages_roots_in_a_java_keystore(tmp_path: Path, pki: Callable[[str], Authority], kind: str) -> None:
     password, path = tmp_path / "password", tmp_path / "trust"
     password.write_text("changeit\n")

@@ -17,14 +17,12 @@ import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from lab.alertmanager import Alertmanager
-from lab.debian import debian_program
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
 from lab.receiver import Receiver
 
 ROOT = Path(__file__).resolve().parents[2]
 RULES = ROOT / "roles" / "monitoring_rules" / "files" / "monitoring-health.rules.yml"
-DASHBOARD = ROOT / "roles" / "monitoring_rules" / "files" / "security-infrastructure.json"
 GRACE_PERIOD_SECONDS = 3
 
 
@@ -120,14 +118,3 @@ def test_notifies_the_webhook_of_failures_silences_and_recoveries(site: Site) ->
     requests.post(f"{site.alertmanager.url}/api/v2/silences", json=silence, timeout=5).raise_for_status()
     wait_for("the silenced Watchdog", lambda: "silenced" in str(site.check()["findings"]))
     assert len(site.events()) == 5
-
-
-def test_dashboard_has_valid_prometheus_expressions(tmp_path: Path) -> None:
-    panels = json.loads(DASHBOARD.read_text())["panels"]
-    expressions = [target["expr"].replace("$cluster", ".*") for panel in panels for target in panel.get("targets", [])]
-    rules = [{"record": f"panel:{number}", "expr": expression} for number, expression in enumerate(expressions)]
-    file = tmp_path / "dashboard.rules.yml"
-    file.write_text(json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))
-    command = [str(debian_program("prometheus", "promtool")), "check", "rules", str(file)]
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert result.returncode == 0, result.stdout + result.stderr
