@@ -67,8 +67,8 @@ def test_own_drill_with_the_earlier_states(tmp_path):
     ("parts", "arguments", "scope"),
     [
         (["logs", "alerting", "monitoring"], ["--tags", "alerting,watchers"], ["alerting", "monitoring"]),
-        (["alerting", "monitoring"], ["--skip-tags", "watchers"], ["alerting"]),
-        (["watchers"], [], ["monitoring"]),
+        pytest.param(["alerting", "monitoring"], ["--skip-tags", "watchers"], ["alerting"], marks=pytest.mark.extra),
+        pytest.param(["watchers"], [], ["monitoring"], marks=pytest.mark.extra),
     ],
 )
 def test_earlier_part_name_selects_the_part(tmp_path, alertmanager, parts, arguments, scope):

@@ -102,6 +102,7 @@ def fleet(tmp_path: Path, collections: Path) -> Fleet:
     return Fleet(tmp_path, collections)
 
 
+@pytest.mark.extra
 def test_successful_rollout_runs_in_batches(fleet: Fleet) -> None:
     result = fleet.run(["good"] * 10)
     assert result.rc == 0, result.output
@@ -115,12 +116,11 @@ def test_successful_rollout_runs_in_batches(fleet: Fleet) -> None:
     assert "Findings: 10 high, 10 info." in result.output
 
 
-def test_failed_first_host_stops_the_rollout_after_its_summary(fleet: Fleet) -> None:
-    result = fleet.run(["failed", *["good"] * 9])
+def test_invalid_option_stops_the_rollout_after_the_summary_of_the_first_host(fleet: Fleet) -> None:
+    result = fleet.run(["good"] * 10, host_detection_state="away")
     assert result.rc != 0
     assert "app-01  failed" in result.output
-    assert "The first run failed: no room" in result.output
-    assert "10 hosts: 0 done (0 changed), 1 failed, 0 unreachable, 9 not tried yet" in result.output
+    assert "value of host_detection_state must be one of: present, absent" in result.output
     assert result.hosts == {"app-01": "failed"}
     assert len(result.unfinished) == 10
 
@@ -131,14 +131,17 @@ def test_continues_after_a_few_failures_and_retries_failed_hosts_with_limit(flee
     assert result.rc != 0
     assert "10 hosts: 8 done (8 changed), 1 failed, 1 unreachable, 0 not tried yet" in result.output
     assert "Connection timed out" in result.output
+    assert "The first run failed: no room" in result.output
     assert result.unfinished == ["app-03", "app-05"]
     retry = fleet.run(["good"] * 10, f"--limit=@{fleet.rollout_directory / 'unfinished'}")
     assert retry.rc == 0, retry.output
     assert retry.hosts == {"app-03": "changed", "app-05": "changed"}
     assert retry.unfinished == []
+    # Each task costs time on every host of a large fleet.
+    assert len(set(re.findall(r"^TASK \[(.*?)\]", retry.output, re.MULTILINE))) <= 6, retry.output
 
 
-@pytest.mark.parametrize("outcome", ["failed", "unreachable"])
+@pytest.mark.parametrize("outcome", [pytest.param("failed", marks=pytest.mark.extra), "unreachable"])
 def test_stops_after_a_batch_with_too_many_failures(fleet: Fleet, outcome: str) -> None:
     outcomes = ["good", outcome, "good", "good", outcome, "good", "good", "good", "good"]
     result = fleet.run(outcomes, host_detection_batches=[1, 4], host_detection_max_fail_percentage=40)
@@ -151,21 +154,9 @@ def test_stops_after_a_batch_with_too_many_failures(fleet: Fleet, outcome: str) 
     assert list(result.hosts) == [f"app-0{number}" for number in range(1, 6)]
 
 
-def test_reports_an_invalid_option(fleet: Fleet) -> None:
-    result = fleet.run(["good"], host_detection_state="away")
-    assert result.rc != 0
-    assert result.hosts == {"app-01": "failed"}
-    assert "value of host_detection_state must be one of: present, absent" in result.output
-
-
+@pytest.mark.extra
 def test_check_mode_writes_nothing(fleet: Fleet) -> None:
     result = fleet.run(["good"] * 2, "--check")
     assert result.rc == 0, result.output
     assert "2 hosts" in result.output
     assert not fleet.rollout_directory.exists()
-
-
-def test_runs_few_tasks_per_host(fleet: Fleet) -> None:
-    result = fleet.run(["good"])
-    tasks = re.findall(r"^TASK \[(.*?)\]", result.output, re.MULTILINE)
-    assert len(tasks) <= 6, tasks

@@ -12,6 +12,7 @@ import re
 from pathlib import Path
 
 import ansible_collections.custodes.security_dr as collection
+import pytest
 from integration.run_ansible import Ansible, Task, task
 from unit.planted_secrets import SECRET, plant_everywhere, read_spec
 
@@ -26,6 +27,7 @@ VALIDATION_ERROR = (
 )
 
 
+@pytest.mark.extra
 def test_every_module_starts_and_rejects_unknown_options(ansible: Ansible) -> None:
     """Also plant a secret in every option that can hold one. `run_by_playbook` searches the -vvv output for it."""
     ansible.secrets.append(SECRET)

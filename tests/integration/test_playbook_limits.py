@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -17,6 +16,7 @@ from lab.playbook import ROOT, Playbook
 from lab.processes import free_port
 
 PLAYBOOKS = sorted(path.name for path in (ROOT / "playbooks").glob("*.yml") if "-" not in path.name)
+FOR_ALL_HOSTS = [name for name in PLAYBOOKS if "default('all')" in (ROOT / "playbooks" / name).read_text()]
 GROUPS = (
     "vault",
     "alertmanager",
@@ -58,27 +58,31 @@ def find_target_groups(playbook: str) -> set[str]:
     return {group for group in GROUPS if re.search(rf"\b{group}\b", hosts)}
 
 
-@pytest.mark.parametrize("playbook", PLAYBOOKS)
-def test_limited_run_fails_if_it_does_nothing(playbook: str, tmp_path: Path) -> None:
-    # Test each of the playbook's groups and one unrelated group.
-    groups = [*sorted(find_target_groups(playbook)), "others"]
-    for group in groups:
-        (tmp_path / group).mkdir()
+def test_every_playbook_refuses_a_limit_without_its_hosts(tmp_path: Path) -> None:
+    """Run the first play of every playbook in one run."""
+    names, plays = [name for name in PLAYBOOKS if name not in FOR_ALL_HOSTS], []
+    for name in names:
+        first = yaml.safe_load((ROOT / "playbooks" / name).read_text())[0]
+        report = {"ansible.builtin.debug": {"msg": f"{name} refused: {{{{ ansible_failed_result.msg }}}}"}}
+        plays.append({**first, "tasks": [{"block": first["tasks"], "rescue": [report]}]})
+    (tmp_path / "tasks").symlink_to(ROOT / "playbooks/tasks")
+    (tmp_path / "plays.json").write_text(json.dumps(plays))
+    _code, output = run(tmp_path, str(tmp_path / "plays.json"), "--limit", "others")
+    assert re.findall(r"(\w+\.yml) refused: Cannot run this playbook with --limit others", output) == names, output
 
-    def run_with_limit(group: str) -> tuple[int, str]:
-        return run(tmp_path / group, str(ROOT / "playbooks" / playbook), "--limit", group)
 
-    with ThreadPoolExecutor(2) as pool:
-        results = dict(zip(groups, pool.map(run_with_limit, groups), strict=True))
-    for group, (code, output) in results.items():
-        assert code != 0, (group, output)
-        if "Cannot run this playbook" not in output:
-            assert re.search(r"(unreachable|failed)=[1-9]", output), (group, output)
-        else:
-            assert f"with --limit {group}: it needs" in output
-            assert "Nothing was done. Run it again" in output
-    if "all" not in re.findall(r"default\('(\w+)'\)", (ROOT / "playbooks" / playbook).read_text()):
-        assert "Cannot run this playbook" in results["others"][1]
+@pytest.mark.extra
+@pytest.mark.parametrize(
+    ("playbook", "group"),
+    [(name, group) for name in PLAYBOOKS for group in sorted(find_target_groups(name))]
+    + [(name, "others") for name in FOR_ALL_HOSTS],
+)
+def test_run_that_is_limited_to_one_of_its_groups_does_not_succeed_idly(
+    playbook: str, group: str, tmp_path: Path
+) -> None:
+    code, output = run(tmp_path, str(ROOT / "playbooks" / playbook), "--limit", group)
+    assert code != 0, output
+    assert re.search(r"(unreachable|failed)=[1-9]", output), output
 
 
 def test_snapshots_are_not_reported_as_deployed_without_hosts(tmp_path: Path) -> None:
@@ -87,6 +91,7 @@ def test_snapshots_are_not_reported_as_deployed_without_hosts(tmp_path: Path) ->
     assert "it needs a host in typo" in output
 
 
+@pytest.mark.extra
 def test_role_fails_without_its_playbook(tmp_path: Path) -> None:
     # Use one play for all roles, because Ansible stops after a play in which every host failed.
     role = {"ansible.builtin.include_role": {"name": "custodes.security_dr.{{ inventory_hostname.split('-', 1)[1] }}"}}

@@ -231,7 +231,9 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
 def test_recover_after_the_loss_of_two_nodes_and_their_data(kms_cluster: QuorumLoss, tmp_path: Path) -> None:
     loss, origin = kms_cluster, kms_cluster.origin
     loss.destroy_nodes()
-    result = loss.playbook(tmp_path, *loss.lost).run()
+    # The products differ only in the procedure, so one of them is enough for the playbook.
+    recover = loss.playbook if origin.cluster.server.product == "OpenBao" else loss.recovery
+    result = recover(tmp_path, *loss.lost).run()
     assert result.rc == 0, result.output
     assert [key for key in (*origin.keys, origin.root_token) if key in result.output] == []
     loss.assert_recovered()
@@ -320,6 +322,7 @@ def test_failures_on_hosts_stop_the_recovery_before_the_next_change(lab: Lab, tm
     loss.origin.cluster.stop()
 
 
+@pytest.mark.extra
 @pytest.mark.openbao
 def test_promoted_non_voters_stay_voters(lab: Lab, tmp_path: Path) -> None:
     cluster = lab.cluster("second-site", nodes=4, awskms=False, start=False)

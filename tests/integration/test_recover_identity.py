@@ -47,6 +47,7 @@ def assert_continued(finished):
     assert finished.record["cluster_id"]
 
 
+@pytest.mark.extra
 @pytest.mark.both_products
 def test_nodes_that_cannot_restart_continue_and_can_be_recovered_again(lose_cluster):
     cluster, name, token, recovery = lose_cluster(nodes=3, awskms=False)

@@ -58,7 +58,7 @@ def test_listener_that_requires_client_certificates(lab, origin, tmp_path):
     target.stop()
 
 
-@pytest.mark.parametrize("auto_unseal", [False, True])
+@pytest.mark.parametrize("auto_unseal", [False, pytest.param(True, marks=pytest.mark.extra)])
 def test_nodes_without_retry_join_are_joined(lab, origin, tmp_path, auto_unseal):
     if auto_unseal:
         origin = make_origin(lab, "unjoined-source", nodes=1, database=False)

@@ -24,7 +24,12 @@ def origin(lab):
 
 @pytest.mark.parametrize(
     ("commit", "steps", "is_restored"),
-    [("fec4a4d", 3, False), ("38bdca7f", 5, False), ("fec4a4d", 4, True), ("eaeefc41", 6, True)],
+    [
+        ("fec4a4d", 3, False),
+        pytest.param("38bdca7f", 5, False, marks=pytest.mark.extra),
+        ("fec4a4d", 4, True),
+        pytest.param("eaeefc41", 6, True, marks=pytest.mark.extra),
+    ],
     ids=["temporary cluster", "restore begun", "restore begun and applied", "restore done"],
 )
 def test_journal_in_format_1_resumes_to_the_end(origin, tmp_path, commit, steps, is_restored):

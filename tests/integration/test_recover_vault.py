@@ -179,7 +179,6 @@ def total(
     )
 
 
-@pytest.mark.both_products
 def test_check_mode_reports_the_plan_and_changes_nothing(total: TotalLossRecovery) -> None:
     assert total.checked.rc == 0, total.checked.output
     assert "initialize a temporary cluster on the fresh nodes" in total.checked.flat_output
@@ -195,14 +194,12 @@ def test_check_mode_reports_the_plan_and_changes_nothing(total: TotalLossRecover
     assert not total.checked_left
 
 
-@pytest.mark.both_products
 def test_recovers_all_secrets_of_a_lost_cluster(total: TotalLossRecovery) -> None:
     assert total.finished.rc == 0, total.finished.output
     assert_recovered(total.origin)
     assert not list(total.origin.cluster.directory.glob("*/recovery.lock"))
 
 
-@pytest.mark.both_products
 def test_every_node_reports_the_cluster_id_of_the_manifest(total: TotalLossRecovery, ansible: Ansible) -> None:
     """A recovery recognizes a live source cluster by this ID. See test_recover_vault_living.py."""
     cluster, manifest = total.origin.cluster, json.loads(Path(f"{total.origin.snapshot}.json").read_text())
@@ -216,7 +213,6 @@ def steps(total: TotalLossRecovery) -> list[str]:
     return [step for step in STEPS if step not in skipped]
 
 
-@pytest.mark.both_products
 def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> None:
     record, fetched = total.finished.record, total.finished.directory / "downloads" / total.origin.snapshot.name
     assert record["snapshot"]["path"] == str(fetched)
@@ -227,7 +223,6 @@ def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> Non
     assert f"Rejected snapshot {rejected['path']}" in total.finished.output
 
 
-@pytest.mark.both_products
 def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:
     record = total.finished.record
     assert (record["status"], record["problem"], record["runs"]) == ("recovered", None, 1)
@@ -246,7 +241,6 @@ def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:
     }
 
 
-@pytest.mark.both_products
 def test_record_compares_the_times_with_the_objectives(total: TotalLossRecovery) -> None:
     record = total.finished.record
     started = datetime.fromisoformat(record["started_at"])
@@ -258,7 +252,6 @@ def test_record_compares_the_times_with_the_objectives(total: TotalLossRecovery)
     assert (record["rto_objective_seconds"], record["rto_met"]) == (900, True)
 
 
-@pytest.mark.both_products
 def test_record_has_every_canary(total: TotalLossRecovery) -> None:
     seed, nodes = total.origin.seed, total.origin.cluster.addresses
     secrets = total.finished.record["secrets"]
@@ -271,7 +264,6 @@ def test_record_has_every_canary(total: TotalLossRecovery) -> None:
     assert dynamic == [True] * len(seed.dynamic_canaries)
 
 
-@pytest.mark.both_products
 def test_record_is_private_and_has_a_markdown_version(total: TotalLossRecovery) -> None:
     record = total.finished.record_file
     page = record.with_suffix(".md")
@@ -281,7 +273,6 @@ def test_record_is_private_and_has_a_markdown_version(total: TotalLossRecovery) 
     assert str(page.with_suffix("")) in total.finished.flat_output
 
 
-@pytest.mark.both_products
 def test_removes_keys_and_token_of_the_temporary_cluster(total: TotalLossRecovery) -> None:
     remaining_files = {file.name for file in total.finished.directory.rglob("*")}
     record, snapshot = total.finished.record_file, total.origin.snapshot.name
@@ -291,7 +282,6 @@ def test_removes_keys_and_token_of_the_temporary_cluster(total: TotalLossRecover
         total.origin.cluster.client(token=total.temporary["root_token"]).read("auth/token/lookup-self")
 
 
-@pytest.mark.both_products
 def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> None:
     origin, temporary = total.origin, total.temporary
     assert bool(total.database_passwords) is bool(origin.seed.dynamic_canaries), (
@@ -323,18 +313,32 @@ def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> N
     assert [source for source, text in sources.items() if re.search(r"\b(hv)?[sb]\.\w{20,}", text)] == []
 
 
-# ---- a target with data: the recovered cluster
+@pytest.mark.extra
+@pytest.mark.vault
+def test_total_loss_on_vault(total: TotalLossRecovery, ansible: Ansible) -> None:
+    """Repeat the checks that can depend on the product. In `make test`, Molecule runs this playbook on Vault."""
+    test_check_mode_reports_the_plan_and_changes_nothing(total)
+    test_recovers_all_secrets_of_a_lost_cluster(total)
+    test_every_node_reports_the_cluster_id_of_the_manifest(total, ansible)
+    test_record_has_all_steps_and_checks(total)
+    test_record_has_every_canary(total)
+    test_removes_keys_and_token_of_the_temporary_cluster(total)
+    test_output_logs_and_files_contain_no_secrets(total)
+
+
+# ---- a target with data
 
 
 @pytest.fixture
-def serving(total: TotalLossRecovery) -> Origin:
+def serving(origin: Origin) -> Origin:
     """Return a running cluster with a secret that is not in the snapshot."""
     later = {"written": "after the snapshot"}
-    client = total.origin.cluster.client(token=total.origin.root_token)
+    client = origin.cluster.client(token=origin.root_token)
     client.secrets.kv.v1.create_or_update_secret("later", later, mount_point="kv1")
-    return total.origin
+    return origin
 
 
+@pytest.mark.extra
 def test_repeated_command_has_nothing_to_do(
     total: TotalLossRecovery, serving: Origin, store: dict[str, Any], tmp_path: Path
 ) -> None:

@@ -84,6 +84,8 @@ def test_wrong_login_is_corrected_without_a_second_restore(single, tmp_path, req
     assert "not-the-secret-id" not in failed.output + json.dumps([recovery.journal, failed.record])
     (lock,) = (Path(host["vault_recovery_lock_path"]) for host in recovery.variables.values())
     assert lock.exists()
+    other = recovery.run(directory=str(tmp_path / "other-controller"))
+    assert (other.rc, "another recovery of this cluster" in other.output) == (2, True), other.output
 
     finished = recovery.run()
     assert (finished.rc, finished.action, finished.record["runs"]) == (0, "verify", 2), finished.output
@@ -125,6 +127,7 @@ def start_with_one_voter(cluster):
         file.write_text(text)
 
 
+@pytest.mark.extra
 @pytest.mark.vault
 def test_node_that_missed_the_key_change_is_reported_and_restarted(lost, tmp_path, monkeypatch):
     """Vault lets a node that was down during a restore on all nodes join the restored cluster with its old keys."""
@@ -164,6 +167,7 @@ def test_node_that_missed_the_key_change_is_reported_and_restarted(lost, tmp_pat
     assert_recovered(lost)
 
 
+@pytest.mark.extra
 @pytest.mark.both_products
 def test_node_that_stays_down_is_excluded_and_joins_later(lost, tmp_path):
     """The temporary cluster has all nodes, so none of them is empty, and none is stopped before the restore."""

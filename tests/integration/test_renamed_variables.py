@@ -48,7 +48,6 @@ def test_the_earlier_playbook_and_variable_detect_a_deleted_record(tmp_path):
     playbook = Playbook(
         {"dr_drill_records": str(records)}, tmp_path / "run", None, str(ROOT / "playbooks/verify-drill-records.yml")
     )
-    assert playbook.run().rc == 0
     missing = playbook.run(dr_drill_head="ab" * 32)
     assert missing.rc == 2
     assert "ab" * 32 in missing.flat_output

@@ -41,6 +41,7 @@ def test_fluent_bit_keeps_the_defaults_of_an_earlier_manifest(tmp_path):
     assert outputs[2]["path"] == "/var/log/fluent-bit-buffer"
 
 
+@pytest.mark.extra
 @as_root
 def test_the_snapshot_agent_installs_a_list_of_requirements(tmp_path):
     wheels, home = tmp_path / "wheels", tmp_path / "home"
