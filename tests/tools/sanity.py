@@ -41,29 +41,6 @@ arguments = [argument for argument in sys.argv[1:] if argument not in ("--no-set
 sys.exit(subprocess.call([sys.executable, f"{wheel}/pip", "install", "--ignore-installed", "--no-compile", *arguments]))
 '''
 
-COMPILE_ONCE = '''"""Compile each source once. The import test loads module_utils again for each file it checks."""
-import builtins
-import os
-
-_compile = builtins.compile
-_compiled = {}
-
-
-def _compile_once(*arguments, **options):
-    # Only Ansible's collection loader calls it this way. The test makes warnings errors, so they are never kept.
-    if arguments or options.get("flags") != 0 or not isinstance(options.get("source"), (str, bytes)):
-        return _compile(*arguments, **options)
-    key = tuple(options.items())
-    if key not in _compiled:
-        _compiled[key] = _compile(**options)
-    return _compiled[key]
-
-
-# The import test shares its environment with other tests.
-if "SANITY_IMPORTER_TYPE" in os.environ:
-    builtins.compile = _compile_once
-'''
-
 
 def pip_configuration() -> str:
     """Return the current pip settings, from files and the environment, as a pip.conf."""
@@ -118,8 +95,6 @@ def prepare_home(home: Path) -> None:
     bootstrap.write_text(GET_PIP, encoding="utf-8")
     for site_packages in home.glob(".ansible/test/venv/sanity*/*/*/lib/*/site-packages"):
         collect_garbage_rarely(site_packages)
-        (site_packages / "custodes_compile_once.py").write_text(COMPILE_ONCE, encoding="utf-8")
-        (site_packages / "custodes_compile_once.pth").write_text("import custodes_compile_once\n", encoding="utf-8")
 
 
 def main(arguments: list[str]) -> int:
