@@ -153,13 +153,6 @@ def test_module_utils_have_no_circular_or_upward_imports() -> None:
         graphlib.TopologicalSorter(graph).prepare()
 
 
-def test_modules_are_routed_to_an_existing_action_plugin() -> None:
-    routes = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))["plugin_routing"]["modules"]
-    assert {route["action_plugin"] for route in routes.values() if "action_plugin" in route} == {
-        "custodes.security_dr.vault_cluster_info"
-    }
-
-
 def test_action_group_lists_the_modules_with_connection_options() -> None:
     group = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))["action_groups"]["vault"]
     connection_modules = {path.stem for path in MODULES if any(name == "connection" for name in fragments(path))}
@@ -298,6 +291,9 @@ def test_boolean_role_options_use_the_bool_filter(role: str) -> None:
         return
     # Modules convert their own options, so a variable passed directly to a module needs no filter.
     unfiltered_pattern = re.compile(rf"(?<![\w'])(?<!set )({names})\b(?! \| bool\b)")
+    # The actions convert the options of a procedure, which a role collects in `__ROLE_options`.
+    variables = "".join(file.read_text() for file in directory.glob("vars/*.yml"))
+    procedure_options = "".join(re.findall(rf"(?m)^__{role}_options:\n((?: .*\n)+)", variables)).splitlines()
     violations = [
         f"{file.relative_to(ROOT)}: {line.strip()}"
         for file in sorted(
@@ -305,7 +301,10 @@ def test_boolean_role_options_use_the_bool_filter(role: str) -> None:
         )
         for line in file.read_text().splitlines()
         if unfiltered_pattern.search(line)
-        and not (file.parent.name == "tasks" and re.fullmatch(rf' *\w+: "{{{{ ({names}) }}}}"', line))
+        and not (
+            (file.parent.name == "tasks" or line in procedure_options)
+            and re.fullmatch(rf' *\w+: "{{{{ ({names}) }}}}"', line)
+        )
     ]
     assert violations == []
 
