@@ -67,7 +67,9 @@ if not re.fullmatch(r"[\w/.-]{1,30}", tempfile.gettempdir(), re.ASCII):
     os.environ["TMPDIR"] = tempfile.tempdir = "/tmp"
 
 # Tests have no deadline, and CI generates the same examples in every run.
-settings.register_profile("custodes", deadline=None, derandomize=bool(os.environ.get("CI")))
+# `make test-all` tries four times as many.
+_examples = 100 if os.environ.get("LAB_EXTRA") == "1" else 25
+settings.register_profile("custodes", deadline=None, derandomize=bool(os.environ.get("CI")), max_examples=_examples)
 settings.load_profile("custodes")
 
 # Otherwise, each S3 client parses the description of the API again, which takes 0.1 s of CPU time.

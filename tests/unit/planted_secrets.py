@@ -25,6 +25,7 @@ from unittest import mock
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.testing import patch_module_args
+from unit.closed_port import CLOSED
 
 Spec = dict[str, dict[str, Any]]
 
@@ -35,8 +36,8 @@ MODULES = sorted(
     | {"vault_cluster_info"}
 )
 SECRET = "Planted0Secret1Of2The3Test"
-ORIGIN = "http://127.0.0.1:1"
-URLS = (f"http://user:{SECRET}@127.0.0.1:1", f"{ORIGIN}/hook/{SECRET}", f"{ORIGIN}/?q={{marker}}&k={SECRET}")
+ORIGIN = f"http://{CLOSED}"
+URLS = (f"http://user:{SECRET}@{CLOSED}", f"{ORIGIN}/hook/{SECRET}", f"{ORIGIN}/?q={{marker}}&k={SECRET}")
 _NO_WAITING = {"wait": 0, "retries": 0, "timeout": 0.01}
 # These modules require options that their argument specs do not mark as required.
 _ALSO_REQUIRED: dict[str, dict[str, Any]] = {

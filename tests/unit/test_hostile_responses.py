@@ -34,6 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from OpenSSL import SSL
+from unit.closed_port import CLOSED
 from unit.test_hostile_servers import MIB, open_bucket, serve
 from unit.vault.fake import FakeVault
 
@@ -155,7 +156,7 @@ def test_error_page_does_not_reveal_the_token_in_the_path() -> None:
 
 
 def test_log_backend_sends_no_token_to_a_plain_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("http_proxy", "http://127.0.0.1:1")
+    monkeypatch.setenv("http_proxy", f"http://{CLOSED}")
     monkeypatch.setenv("no_proxy", "")
     with answer(200, b"{}") as url:
         assert backends.call_api(backends.Backend("a", "opensearch", url), "GET", "/") == {}

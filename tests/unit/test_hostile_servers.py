@@ -99,6 +99,7 @@ def limit_memory(max_bytes: int) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("name", CLIENTS)
+@pytest.mark.slow
 def test_negative_chunk_size_raises_only_the_errors_of_the_client(name: str) -> None:
     for status in (200, 500):
         response = CHUNKED % status + b"-" + b"f" * 30 + b"\r\nxx"

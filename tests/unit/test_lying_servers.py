@@ -31,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from OpenSSL import SSL
+from unit.closed_port import CLOSED
 from unit.recovery import test_preflight as recovery
 from unit.recovery import test_quorum_preflight as quorum
 from unit.test_hostile_responses import answer
@@ -118,7 +119,7 @@ def test_login_is_never_a_template(monkeypatch: pytest.MonkeyPatch, field: str, 
 
 @pytest.mark.parametrize("suffix", ["/admin?", "?", "#", "/admin", "\\admin"])
 def test_leader_address_has_no_path(suffix: str) -> None:
-    body = json.dumps({"leader_address": f"https://127.0.0.1:1{suffix}"}).encode()
+    body = json.dumps({"leader_address": f"https://{CLOSED}{suffix}"}).encode()
     with answer(200, body) as url, pytest.raises(CustodesError, match="not of the form"):
         VaultClient(Connection(url)).for_leader()
 

@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 import yaml
+from unit.closed_port import CLOSED
 
 ROOT = Path(__file__).parents[2]
 ROLES = ROOT / "roles"
@@ -75,10 +76,10 @@ def test_roles_refuse_unsafe_input_without_showing_secrets(tmp_path: Path) -> No
     shared.mkdir()
     shared.chmod(0o777)
     files = {"ca_rotation_provider": "files", "ca_rotation_old_file": str(key), "ca_rotation_new_file": str(key)}
-    server = {"vault_api_addr": "https://127.0.0.1:1", "vault_server_group": "all", "vault_server_checksum": "sha256:0"}
+    server = {"vault_api_addr": f"https://{CLOSED}", "vault_server_group": "all", "vault_server_checksum": "sha256:0"}
     tasks = [
         include("ca_rotation", "prepare", **files),
-        include("ca_rotation", "recover", **files, ca_rotation_new="new", ca_rotation_endpoints=["127.0.0.1:1"]),
+        include("ca_rotation", "recover", **files, ca_rotation_new="new", ca_rotation_endpoints=[CLOSED]),
         include("ca_rotation", "check_roots", ca_rotation_directory=str(shared / "rotation")),
         include("vault_server", "preflight", **server, vault_server_archive="ftp://user:sesame@127.0.0.1/bao.zip"),
         include(

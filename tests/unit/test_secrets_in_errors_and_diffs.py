@@ -44,6 +44,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth im
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import from_response
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import format_errors
 from requests import Response
+from unit.closed_port import CLOSED
 from unit.modules.runner import Runner
 from unit.test_secrets_stay_hidden import run
 from unit.vault.fake import FakeVault, errors
@@ -118,17 +119,17 @@ def test_finds_secrets_in_parameters(value: dict[str, Any], is_secret: bool) -> 
 @pytest.mark.parametrize(
     "options",
     [
-        {"endpoint_url": "http://user:Sesame@127.0.0.1:9"},
-        {"endpoint_url": "user:Sesame@127.0.0.1:9"},
-        {"proxies": {"http": "http://user:Sesame#a@127.0.0.1:9"}},
-        {"proxies": {"http": "socks5://user:Sesame@127.0.0.1:9"}},
+        {"endpoint_url": f"http://user:Sesame@{CLOSED}"},
+        {"endpoint_url": f"user:Sesame@{CLOSED}"},
+        {"proxies": {"http": f"http://user:Sesame#a@{CLOSED}"}},
+        {"proxies": {"http": f"socks5://user:Sesame@{CLOSED}"}},
         {"session_token": "Sesame\n"},
     ],
     ids=str,
 )
 def test_s3_error_and_its_traceback_have_no_secret(options: dict[str, Any]) -> None:
     with pytest.raises(StoreError) as caught:
-        Bucket({**STORE, "endpoint_url": "http://127.0.0.1:9", **options}).send("list_objects_v2", "list")
+        Bucket({**STORE, "endpoint_url": f"http://{CLOSED}", **options}).send("list_objects_v2", "list")
     assert "Sesame" not in "".join(traceback.format_exception(caught.type, caught.value, None))
 
 

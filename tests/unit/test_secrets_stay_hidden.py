@@ -117,6 +117,8 @@ def test_no_planted_secret_reaches_syslog_or_a_result(clean: Path) -> None:
     command = [*isolated, sys.executable, "-m", planted_secrets.__name__, *arguments]
     runs = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True, cwd=clean).stdout)
     for entry in runs:
+        # The child process has its own closed port.
+        entry.update({key: re.sub(r"http://127\.0\.0\.1:\d+", planted_secrets.ORIGIN, entry[key]) for key in entry})
         # ansible-core 2.22 sends the no_log values to the controller in this key, so that the controller masks them.
         entry["output"] = re.sub(r'"_ansible_new_secrets": \[("[^"]*"(, )?)*\]', "", entry["output"])
         if entry["module"].startswith("vault_"):

@@ -52,6 +52,7 @@ def contents(directory):
 
 
 @COMMITS
+@pytest.mark.slow
 def test_next_drill_continues_the_signed_records(commit, tmp_path):
     directory = copy(commit, "drill-records", tmp_path)
     before = contents(directory)

@@ -57,6 +57,7 @@ class TestSsh:
         verifier = SshSigner("drill@example.com", str(signers))
         assert signature.verify_records([(record.name, signed)], verifier) == ([], [])
 
+    @pytest.mark.slow
     def test_script_in_the_guide_agrees_with_the_collection(self, signers: Path, tmp_path: Path) -> None:
         for name, content in sample_records(3):
             write_json(file := tmp_path / name, content)

@@ -15,11 +15,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault_options, part, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.stop_condition import SPEC, StopCondition
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
+from unit.closed_port import CLOSED
 
 ROLES = Path(__file__).resolve().parents[3] / "roles"
 OPTIONS: dict[str, Any] = {
     **{name: spec.get("default") for name, spec in SPEC.items()},
-    "urls": ["http://127.0.0.1:1"],
+    "urls": [f"http://{CLOSED}"],
     "target_alerts": [{"alertname": "Down"}],
     "expected_alerts": [{"alertname": "Late", "name": "primary"}, {"alertname": "Far", "cluster": "dr"}],
     "instances": ["loki-1", "10.0.0.1:3100", "https://logs.example.com:443/x", "fd00::1", ""],
@@ -128,7 +129,7 @@ def poll_until_stopped(condition: StopCondition) -> str:
 
 def test_one_alertmanager_neither_hides_nor_delays_the_alert_of_another(monkeypatch: pytest.MonkeyPatch) -> None:
     sealed, is_injected, released = [{"labels": {"alertname": "Sealed"}}], [], threading.Event()
-    condition = StopCondition({**OPTIONS, "urls": ["http://127.0.0.1:1", "http://127.0.0.1:2"]})
+    condition = StopCondition({**OPTIONS, "urls": [f"http://{CLOSED}", f"http://{CLOSED}/other"]})
 
     def list_alerts(server: Alertmanager, *, inhibited: bool) -> list[dict[str, Any]]:
         is_liar = server is condition._alertmanagers[0]
@@ -144,7 +145,7 @@ def test_one_alertmanager_neither_hides_nor_delays_the_alert_of_another(monkeypa
 
 
 def test_a_slow_alertmanager_does_not_delay_the_next_poll(monkeypatch: pytest.MonkeyPatch) -> None:
-    condition = StopCondition({**OPTIONS, "urls": ["http://127.0.0.1:1", "http://127.0.0.1:2"]})
+    condition = StopCondition({**OPTIONS, "urls": [f"http://{CLOSED}", f"http://{CLOSED}/other"]})
     alerts: list[dict[str, Any]] = []
     released, slow_queries = threading.Event(), []
 

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, marker
+from unit.closed_port import CLOSED
 from unit.modules.runner import Runner
 
 MARKER = "marker-0f6a5dd0c6bb4a5d8a2a07cbe1cf7d4e"
@@ -39,7 +40,7 @@ def test_the_search_logs_no_line_with_the_marker(
 
 def test_no_secret_is_logged_or_printed(capsys: pytest.CaptureFixture[str], logged: list[str]) -> None:
     search = Runner(capsys, "log_marker_info", marker=MARKER, wait=0)
-    backend = {"name": "x", "type": "loki", "url": "http://127.0.0.1:1"}
+    backend = {"name": "x", "type": "loki", "url": f"http://{CLOSED}"}
     search.fails(backends=[{**backend, "token": "s3cret-token"}, {**backend, "name": "y", "password": "s3cret-pass"}])
     assert "s3cret" not in search.output + "".join(logged)
 

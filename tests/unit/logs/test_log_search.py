@@ -13,6 +13,7 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, index, marker, retention
+from unit.closed_port import CLOSED
 from unit.modules.runner import Runner
 
 MENTIONS = [
@@ -59,7 +60,7 @@ def test_our_marker_counts_only_with_its_message() -> None:
     ],
 )
 def test_invalid_options_are_refused(capsys: pytest.CaptureFixture[str], options: dict[str, Any], message: str) -> None:
-    module = Runner(capsys, "log_index", url="http://127.0.0.1:1")
+    module = Runner(capsys, "log_index", url=f"http://{CLOSED}")
     assert message in module.fails(**options)["msg"]
     assert "s3cret" not in module.output
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import spire_clients
+from unit.closed_port import CLOSED
 from unit.modules.runner import Runner
 from unit.pki.spire_replay import Replay
 
@@ -52,9 +53,9 @@ def test_missing_program_fails(capsys: Capture) -> None:
 def test_step_ca_requires_certificate_verification(name: str, capsys: Capture) -> None:
     probe = {"name": "a.example.com", "provisioner": "drill", "provisioner_password": "open-sesame"}
     options = probe if name == "ca_issue_probe" else {}
-    run = Runner(capsys, name, provider="step_ca", url="https://127.0.0.1:1")
+    run = Runner(capsys, name, provider="step_ca", url=f"https://{CLOSED}")
     run.options.update(options)
     assert "without verifying its certificate" in run.fails(validate_certs=False)["msg"]
     assert "Check that step-ca is running" in run.fails()["msg"]
-    assert "https://HOST:PORT" in run.fails(url="http://127.0.0.1:1")["msg"]
+    assert "https://HOST:PORT" in run.fails(url=f"http://{CLOSED}")["msg"]
     assert "open-sesame" not in run.output

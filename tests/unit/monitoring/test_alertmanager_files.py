@@ -22,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     format_for_diff,
     serialize_config,
 )
+from unit.closed_port import CLOSED
 
 GROUP = grp.getgrgid(os.getgid()).gr_name
 CONFIG = serialize_config({"receivers": [{"name": "first"}]})
@@ -32,7 +33,7 @@ class Server(AlertmanagerServer):
     """Loads the file on reload, but rejects the content that the test sets in `rejected_content`."""
 
     def __init__(self, file: Path) -> None:
-        super().__init__("http://127.0.0.1:1")
+        super().__init__(f"http://{CLOSED}")
         self.file = file
         self.loaded_hash = 0
         self.rejected_content: bytes | None = None
@@ -222,7 +223,7 @@ def test_the_module_waits_for_alertmanager_to_start_and_reports_if_it_is_down() 
         delays.append(time)
         now[0] += time
 
-    server = AlertmanagerServer("http://127.0.0.1:1", startup_timeout=2.0, sleep=sleep, monotonic=lambda: now[0])
-    with pytest.raises(AlertingError, match=r"Alertmanager is not responding at http://127.0.0.1:1: .*refused"):
+    server = AlertmanagerServer(f"http://{CLOSED}", startup_timeout=2.0, sleep=sleep, monotonic=lambda: now[0])
+    with pytest.raises(AlertingError, match=rf"Alertmanager is not responding at http://{CLOSED}: .*refused"):
         server.config_hash()
     assert sum(delays) == 2.0

@@ -20,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pr
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.reload import Reload, get_latest_mtime
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rule_files import read_rules
+from unit.closed_port import CLOSED
 from unit.notify.webserver import serving
 
 PATH = "/etc/prometheus/rules/x.yml"
@@ -171,8 +172,8 @@ def test_invalid_addresses_and_ca_certificates(tmp_path: Path) -> None:
         Http("file:///etc/passwd")
     with pytest.raises(AlertingError, match="Cannot use the CA certificates"):
         Http("https://p", ca_cert=str(tmp_path / "none"))
-    with pytest.raises(AlertingError, match=r"is not responding at http://127.0.0.1:9"):
-        Http("http://127.0.0.1:9")("GET", "/")
+    with pytest.raises(AlertingError, match=rf"is not responding at http://{CLOSED}"):
+        Http(f"http://{CLOSED}")("GET", "/")
 
 
 def test_a_server_without_http_is_reported() -> None:

@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net import ht
 from hypothesis import given
 from hypothesis import strategies as st
 from lab.pki import Authority
+from unit.closed_port import CLOSED
 from unit.notify.webserver import Server, read_request, serving
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nready"
@@ -117,7 +118,7 @@ def test_environment_is_ignored(authority: Authority, monkeypatch: pytest.Monkey
     monkeypatch.setenv("SSL_CERT_FILE", str(authority.ca_file))
     monkeypatch.setenv("SSLKEYLOGFILE", str(tmp_path / "keys"))
     for name in ("http_proxy", "https_proxy", "HTTPS_PROXY", "ALL_PROXY"):
-        monkeypatch.setenv(name, "http://127.0.0.1:1")
+        monkeypatch.setenv(name, f"http://{CLOSED}")
     with serving(OK, authority.issue("good")) as server:
         assert expect_http_error(make_url(server, "https"), None).certificate
         assert transport.get(make_url(server, "https"), str(authority.ca_file), 5).status == 200
@@ -137,7 +138,7 @@ def test_tls_before_1_2_is_rejected(authority: Authority) -> None:
 def test_invalid_ca_file_is_a_local_error(tmp_path: Path, content: bytes) -> None:
     ca_file = tmp_path / "ca.pem"
     ca_file.write_bytes(content)
-    error = expect_http_error("https://127.0.0.1:1/", str(ca_file))
+    error = expect_http_error(f"https://{CLOSED}/", str(ca_file))
     assert error.kind == "ca"
     assert str(ca_file) in str(error)
 
@@ -146,12 +147,14 @@ def test_missing_ca_file_or_fifo_is_a_local_error(tmp_path: Path) -> None:
     import os
 
     os.mkfifo(tmp_path / "fifo")
-    assert expect_http_error("https://127.0.0.1:1/", str(tmp_path / "none")).kind == "ca"
-    assert expect_http_error("https://127.0.0.1:1/", str(tmp_path / "fifo")).kind == "ca"
+    assert expect_http_error(f"https://{CLOSED}/", str(tmp_path / "none")).kind == "ca"
+    assert expect_http_error(f"https://{CLOSED}/", str(tmp_path / "fifo")).kind == "ca"
 
 
 def test_redirect_is_not_followed() -> None:
-    with serving(b"HTTP/1.1 307 Over there\r\nLocation: http://127.0.0.1:1/\r\nContent-Length: 0\r\n\r\n") as server:
+    with serving(
+        f"HTTP/1.1 307 Over there\r\nLocation: http://{CLOSED}/\r\nContent-Length: 0\r\n\r\n".encode()
+    ) as server:
         assert transport.get(make_url(server), None, 5).status == 307
     assert len(server.requests) == 1
 

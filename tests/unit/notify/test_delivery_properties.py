@@ -116,7 +116,7 @@ class Host:
         return to_unix_time(self.events[event_id]["time"])
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=2 * settings().max_examples, deadline=None)
 @given(
     st.lists(step, min_size=1, max_size=12),
     st.sampled_from(["first", "all"]),

@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.jose impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
 from lab.pki import Authority
 from lab.step_ca import provisioner_key
+from unit.closed_port import CLOSED
 from unit.notify.webserver import serving
 
 URL = "https://ca.example.com"
@@ -81,7 +82,7 @@ def test_signing_request() -> None:
 def test_only_the_given_ca_is_trusted_and_no_proxy_is_used(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     ours, other = Authority(tmp_path / "ours"), Authority(tmp_path / "other")
     monkeypatch.setenv("SSL_CERT_FILE", str(ours.ca_file))
-    monkeypatch.setenv("https_proxy", "http://127.0.0.1:1")
+    monkeypatch.setenv("https_proxy", f"http://{CLOSED}")
     monkeypatch.setenv("no_proxy", "")
     with serving(b'HTTP/1.1 200 OK\r\nContent-Length: 15\r\n\r\n{"status":"ok"}', ours.issue("step")) as server:
         url = f"https://127.0.0.1:{server.port}"
@@ -134,6 +135,7 @@ def test_pagination_fails_if_a_cursor_repeats() -> None:
         ),
     ],
 )
+@pytest.mark.slow
 def test_rejected_requests(responses: dict[str, Any], message: str) -> None:
     server = Server(**{"provisioners?limit=100": make_provisioner_page(DRILL_PROVISIONER), **responses})
     with pytest.raises(CaError, match=message) as caught:

@@ -22,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.orig
     query_nodes,
 )
 from lab.pki import Authority
+from unit.closed_port import CLOSED
 
 ID = "45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc"
 URL = "https://vault-1:8200"
@@ -89,7 +90,7 @@ def test_reports_a_response_that_is_not_http() -> None:
 
 def test_ca_bundle_may_have_comments_that_are_not_ascii() -> None:
     bundle = "# Főtanúsítvány\n" + Path(certifi.where()).read_text(encoding="utf-8")
-    assert "refused" in query_nodes(["https://127.0.0.1:1"], bundle, 10)[0]["problem"]
+    assert "refused" in query_nodes([f"https://{CLOSED}"], bundle, 10)[0]["problem"]
 
 
 def test_reports_a_refused_connection() -> None:

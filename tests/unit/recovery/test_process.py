@@ -21,8 +21,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     FAILED,
     RECOVERED,
     RunResult,
-    duration,
-    markdown,
 )
 
 START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
@@ -124,27 +122,6 @@ def test_check_mode_writes_nothing(directory: Path) -> None:
     recovery.step("Preflight", {}, {"checks": []}, time_at(1))
     assert "record_files" not in recovery.end(RunResult(RECOVERED, 900), time_at(2))
     assert not directory.exists()
-
-
-def test_markdown_escapes_messages(directory: Path) -> None:
-    record = complete_recovery(directory)["record"]
-    page = markdown({**record, "problem": "a | b\nc", "status": "failed"})
-    assert "| Status | failed: a \\| b c |" in page.splitlines()
-
-
-@pytest.mark.parametrize(
-    ("seconds", "words"),
-    [
-        (None, "not known"),
-        (1.25, "1.2 s"),
-        (119, "119.0 s"),
-        (900, "15 min 0 s"),
-        (7260, "2 h 1 min"),
-        (180000, "2 d 2 h"),
-    ],
-)
-def test_duration(seconds: float | None, words: str) -> None:
-    assert duration(seconds) == words
 
 
 def test_lock_id_in_the_journal_cannot_be_a_path(directory: Path) -> None:

@@ -73,6 +73,7 @@ def test_no_second_node_starts_after_one_has_used_another_directory():
 
 @pytest.mark.parametrize("slash", ["", "/"])
 @pytest.mark.parametrize("source", JOURNALS, ids=lambda path: f"{path.parts[-3]}-{path.stem}")
+@pytest.mark.slow
 def test_a_released_journal_continues_with_its_plan(tmp_path, source, slash):
     old, final = (json.loads(path.read_text()) for path in (source, source.with_name("2.json")))
     plan, done = final["quorum"], len(old["steps"])

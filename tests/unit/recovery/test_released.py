@@ -100,6 +100,7 @@ def last_journal(commit):
     ("commit", "steps", "action"),
     [(commit, *case) for commit, actions in RECOVERY_ACTIONS.items() for case in enumerate(actions)],
 )
+@pytest.mark.slow
 def test_recovery_resumes_at_each_step(start, vault, tmp_path, monkeypatch, commit, steps, action):
     source = RELEASED / commit / f"recovery_journal/{steps}.json"
     _started, old, now = resume(source, tmp_path)

@@ -18,7 +18,8 @@ from hypothesis import strategies as st
 from lab import archives
 from lab.archives import encode_entry
 
-reproducible = settings(derandomize=True, deadline=None, max_examples=150)
+EXAMPLES = settings().max_examples
+reproducible = settings(derandomize=True, deadline=None, max_examples=2 * EXAMPLES)
 
 VALID_ARCHIVE = archives.archive()
 VALID_TAR = archives.tar(archives.members())
@@ -120,7 +121,7 @@ FRAGMENTS = st.sampled_from(
 )
 
 
-@settings(reproducible, max_examples=400)
+@settings(reproducible, max_examples=4 * EXAMPLES)
 @given(st.lists(FRAGMENTS, max_size=12).map(b"".join), st.lists(st.integers(0, 20), max_size=3))
 def test_counter_agrees_with_the_reference_on_invalid_data(state: bytes, places: list[int]) -> None:
     assert count_keys(split_at(state, places)) == reference_counts(state)
@@ -148,7 +149,7 @@ def is_refused(pieces: list[bytes]) -> bool:
     return False
 
 
-@settings(reproducible, max_examples=600)
+@settings(reproducible, max_examples=6 * EXAMPLES)
 @given(st.integers(0, len(VALID_TAR) - 1), st.integers(1, 255))
 def test_detects_every_relevant_change_in_a_valid_gzip_stream(position: int, mask: int) -> None:
     """Only padding and the sealed checksums may differ. Vault alone can verify the sealed checksums."""
@@ -169,7 +170,7 @@ def test_random_bytes_raise_only_the_documented_error(data: bytes, in_gzip: bool
     assert is_refused([archives.gzip(data, 0) if in_gzip else data])
 
 
-@settings(reproducible, max_examples=400)
+@settings(reproducible, max_examples=4 * EXAMPLES)
 @given(st.binary(min_size=1, max_size=40), st.integers(0, 500), st.sampled_from([0, 1024]))
 def test_random_tar_headers_do_not_change_the_checksum(data: bytes, offset: int, start: int) -> None:
     mutated_tar = bytearray(VALID_TAR)

@@ -54,7 +54,6 @@ def to_der(cert: x509.Certificate) -> bytes:
 VALID_DER = to_der(make_certificate(NOW))
 
 
-@settings(deadline=None, max_examples=60)
 @given(
     seconds=st.integers(0, (dt.datetime.max.replace(tzinfo=UTC) - EARLIEST_EXPIRY) // dt.timedelta(seconds=1)),
     name=st.text("abc é中", min_size=1, max_size=64),
