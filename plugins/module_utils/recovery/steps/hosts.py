@@ -38,9 +38,9 @@ _MANUAL_RESTART = (
 )
 
 
-def on_hosts(context: Context, urls: Iterable[str], name: str, /, **options: Any) -> list[Operation]:
+def on_hosts(context: Context, nodes: Iterable[str], name: str, **options: Any) -> list[Operation]:
     """Return the same operation for the host of each node."""
-    return [{"host": context.run["hosts"][url], "name": name, "options": options, "request": ""} for url in urls]
+    return [{"host": context.run["hosts"][url], "name": name, "options": options, "request": ""} for url in nodes]
 
 
 def list_problems(answers: Iterable[Mapping[str, Any]]) -> str:
