@@ -1,0 +1,37 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decode text as editors and shells save it. Windows PowerShell writes UTF-16, and Notepad a byte order mark (BOM)."""
+
+from __future__ import annotations
+
+import re
+
+# Without a BOM, UTF-16 is recognized by two ASCII characters at the start. UTF-8 text has no NUL there.
+_ENCODINGS = (
+    (rb"\xff\xfe\0\0", "utf-32-le"),
+    (rb"\0\0\xfe\xff", "utf-32-be"),
+    (rb"\xff\xfe|(?:[\t-~]\0){2}", "utf-16-le"),
+    (rb"\xfe\xff|(?:\0[\t-~]){2}", "utf-16-be"),
+)
+
+
+def detect_encoding(data: bytes) -> str:
+    """Return the name of the codec for a file. Its first four bytes are enough. The codec keeps a BOM."""
+    return next((name for start, name in _ENCODINGS if re.match(start, data)), "utf-8")
+
+
+def decode_text(data: bytes, errors: str = "replace") -> str:
+    """Return the text of a file without BOMs, and with LF line ends.
+
+    Args:
+        errors: as for `bytes.decode`. With ``strict``, the function raises UnicodeDecodeError.
+    """
+    return normalize_text(data.decode(detect_encoding(data), errors))
+
+
+def normalize_text(text: str) -> str:
+    """Return a text with LF line ends and without BOMs. Concatenated files have a BOM at the start of later lines."""
+    # A file that was converted twice has CR CR LF.
+    text = text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace("\r", "\n")
+    return text.lstrip("\ufeff").replace("\n\ufeff", "\n")
