@@ -5,8 +5,8 @@
 
 Each commit ran recover-vault.yml on one node and recover_vault_quorum.yml on three, with Vault and a Shamir seal.
 N.json is the journal after N steps. The lock of a node is from the module vault_recovery_lock, and the record of the
-lost window is from vault_lost_window_review. eaeefc41 ran only the first playbook. Its restart_journal is from a second
-run, on a node without cluster_name, which restarts in step 7.
+lost window is from vault_lost_window_review. eaeefc41 and e99628c3 ran only the first playbook. restart_journal is from
+a second run, on a node without cluster_name, which restarts in step 7.
 """
 
 from __future__ import annotations
@@ -36,11 +36,12 @@ from unit.recovery import test_quorum_preflight as quorum_nodes
 from unit.vault import fake
 
 RELEASED = Path(__file__).parents[2] / "released"
-COMMITS = ["fec4a4d", "38bdca7f", "eaeefc41"]
+COMMITS = ["fec4a4d", "38bdca7f", "eaeefc41", "e99628c3"]
 RECOVERY_ACTIONS = {
     "fec4a4d": [*["initialize"] * 3, *["continue"] * 2, *["verify"] * 4],
     "38bdca7f": [*["initialize"] * 4, *["continue"] * 2, *["verify"] * 5],
     "eaeefc41": [*["initialize"] * 4, *["continue"] * 2, *["verify"] * 5],
+    "e99628c3": [*["initialize"] * 4, *["continue"] * 2, *["verify"] * 5],
 }
 """The planned action after each number of steps."""
 
@@ -207,7 +208,8 @@ class TestRecord:
             return {path for key, item in items for path in (prefix + key, *paths(item, f"{prefix}{key}."))}
 
         [source] = (RELEASED / commit / "recovery_record").iterdir()
-        _started, _old, now = resume(RELEASED / "38bdca7f/recovery_journal/10.json", tmp_path)
+        writer = "38bdca7f" if commit == "fec4a4d" else commit
+        _started, _old, now = resume(RELEASED / writer / "recovery_journal/10.json", tmp_path)
         record = Recovery(tmp_path, writes=True).end(RunResult(RECOVERED, 900, versions={"ansible": "2"}), now)[
             "record"
         ]
