@@ -130,7 +130,7 @@ def test_values_are_escaped(text: str) -> None:
     records = [("drill-1.json", {**record, **values, "versions": {hostile: hostile}})]
     page = Page(render_html(records, [hostile], TODAY))
     assert {tag for tag, _attrs in page.tags} & {"script", "img"} == set()
-    assert not any(name.startswith("at") for _tag, attrs in page.tags for name in attrs)
+    assert not any(name.startswith("on") for _tag, attrs in page.tags for name in attrs)
     assert "<script" not in render_markdown(records, [hostile], TODAY).replace("\\<", "")
 
 
