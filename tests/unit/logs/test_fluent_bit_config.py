@@ -234,6 +234,14 @@ def test_valid_options_have_no_problems() -> None:
         (with_output("primary", labels={"app.kubernetes.io/name": "x"}), "which Loki rejects"),
         (make_options(queue_max_bytes=0), "no size limit"),
         (make_options(queue_max_bytes=1_000_000), "needs 2224673280"),
+        (with_output("secondary", host="LOKI.example.com."), "Both outputs send to loki.example.com"),
+        (with_output("secondary", host="https://logs.example.net/x"), "without a scheme, port or path"),
+        (with_output("secondary", port=70000), "a port from 1 to 65535"),
+        (with_output("secondary", queue_max_bytes=9_000_000), "A queue holds 9000000 bytes"),
+        (make_options(queue_max_bytes=100, outage_seconds=0), "needs 8000000"),
+        (make_options(outage_seconds=24 * 3600, bytes_per_second=1), "stops sending to every output"),
+        (with_output("primary", labels={"team": "${TEAM}"}), "TEAM, which is not set"),
+        (with_output("secondary", host="logs.example.net", tls=False), "does not resolve here"),
     ],
 )
 def test_options_that_would_lose_lines_are_refused(given: dict[str, Any], message: str) -> None:
@@ -246,24 +254,6 @@ def test_an_unset_token_or_two_outputs_with_the_same_address_are_reported() -> N
     assert "SECONDARY_TOKEN, which is not set" in problem
     (problem,) = find_problems(make_options(), loki_example_com="10.0.0.1", logs_example_net="10.0.0.1")
     assert "have the same address, 10.0.0.1" in problem
-
-
-@pytest.mark.parametrize(
-    ("given", "message"),
-    [
-        (with_output("secondary", host="LOKI.example.com."), "Both outputs send to loki.example.com"),
-        (with_output("secondary", host="https://logs.example.net/x"), "without a scheme, port or path"),
-        (with_output("secondary", port=70000), "a port from 1 to 65535"),
-        (with_output("secondary", queue_max_bytes=9_000_000), "A queue holds 9000000 bytes"),
-        (make_options(queue_max_bytes=100, outage_seconds=0), "needs 8000000"),
-        (make_options(outage_seconds=24 * 3600, bytes_per_second=1), "stops sending to every output"),
-        (with_output("primary", labels={"team": "${TEAM}"}), "TEAM, which is not set"),
-        (with_output("secondary", host="logs.example.net", tls=False), "does not resolve here"),
-    ],
-)
-def test_other_options_that_would_lose_lines_are_refused(given: dict[str, Any], message: str) -> None:
-    (problem,) = find_problems(given)
-    assert message in problem
 
 
 @pytest.mark.parametrize(

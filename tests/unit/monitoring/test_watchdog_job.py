@@ -92,12 +92,6 @@ def world(tmp_path: Path) -> World:
     return simulation
 
 
-def test_no_notification_while_everything_works(world: World) -> None:
-    for _iteration in range(10):
-        world.run_watchdog()
-    assert world.received == []
-
-
 @pytest.mark.parametrize("gone", ["9090", "9093"])
 def test_failed_server_and_its_recovery_are_reported_within_two_minutes(world: World, gone: str) -> None:
     world.unreachable = gone

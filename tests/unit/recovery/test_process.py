@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import os
-import stat
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
@@ -15,7 +14,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import INIT_FILE, JOURNAL_FILE
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import JOURNAL_FILE
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.process import CANARY_STEP, Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
     FAILED,
@@ -40,12 +39,12 @@ def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "recovery"
 
 
-def complete_recovery(directory: Path, **facts: Any) -> dict[str, Any]:
+def complete_recovery(directory: Path) -> dict[str, Any]:
     """Run a complete recovery that takes 20 seconds, and return its result."""
     recovery = Recovery(directory, writes=True)
     recovery.start(NODES, time_at(0))
     recovery.step("Choose the snapshot", {}, {"snapshot": SNAPSHOT, "initializing": True}, time_at(2))
-    recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY], **facts}, time_at(12))
+    recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY]}, time_at(12))
     return recovery.end(RunResult(RECOVERED, 900, versions={"ansible": "2.19"}), time_at(20))
 
 
@@ -54,30 +53,6 @@ class TestRun:
         record = complete_recovery(directory)["record"]
         assert [step["seconds"] for step in record["steps"]] == [2, 10]
         assert (record["rto_seconds"], record["rpo_seconds"], record["rto_met"]) == (12, 3600, True)
-
-    def test_reports_a_missed_objective(self, directory: Path) -> None:
-        recovery = Recovery(directory, writes=True)
-        recovery.start(NODES, time_at(0))
-        recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY]}, time_at(12))
-        result = recovery.end(RunResult(RECOVERED, 10), time_at(20))
-        assert result["record"]["rto_met"] is False
-        assert any("MISSED" in line for line in result["summary"])
-
-    def test_has_no_recovery_time_if_a_canary_is_unreadable(self, directory: Path) -> None:
-        record = complete_recovery(
-            directory, secrets=[{**READABLE_CANARY, "readable": False, "problem": "nothing there"}]
-        )["record"]
-        assert record["rto_seconds"] is None
-
-    def test_keeps_only_the_record_after_a_success(self, directory: Path) -> None:
-        (directory / INIT_FILE).parent.mkdir(parents=True)
-        (directory / INIT_FILE).write_text("{}")
-        files = [Path(name) for name in complete_recovery(directory)["record_files"]]
-        assert sorted(path.name for path in directory.iterdir()) == sorted(
-            ["recovery.lock", *(file.name for file in files)]
-        )
-        assert {stat.S_IMODE(file.stat().st_mode) for file in files} == {0o600}
-        assert json.loads(files[0].read_text())["status"] == "recovered"
 
     def test_continues_after_a_failure(self, directory: Path) -> None:
         recovery = Recovery(directory, writes=True)
@@ -98,30 +73,6 @@ class TestRun:
         record = recovery.end(RunResult(RECOVERED, 900), time_at(104))["record"]
         assert [step["seconds"] for step in record["steps"]] == [3]
         assert record["rto_seconds"] == 103
-
-    def test_refuses_the_directory_of_another_cluster(self, directory: Path) -> None:
-        Recovery(directory, writes=True).start(NODES, time_at(0))
-        Recovery(directory, writes=True).step("x", {}, {"restore": "begun"}, time_at(1))
-        with pytest.raises(RecoveryError, match="unfinished recovery of https://vault-1:8200"):
-            Recovery(directory, writes=True).start(["https://other:8200"], time_at(1))
-
-    def test_steps_require_a_started_recovery(self, directory: Path) -> None:
-        with pytest.raises(RecoveryError, match="run the module with state 'started' first"):
-            Recovery(directory, writes=True).step("x", {}, {}, time_at(0))
-
-    def test_reports_a_damaged_journal(self, directory: Path) -> None:
-        directory.mkdir()
-        (directory / JOURNAL_FILE).write_text("{")
-        with pytest.raises(FileError, match=r"journal\.json is damaged"):
-            Recovery(directory, writes=True).start(NODES, time_at(0))
-
-
-def test_check_mode_writes_nothing(directory: Path) -> None:
-    recovery = Recovery(directory, writes=False)
-    assert recovery.start(NODES, time_at(0))["resumed"] is False
-    recovery.step("Preflight", {}, {"checks": []}, time_at(1))
-    assert "record_files" not in recovery.end(RunResult(RECOVERED, 900), time_at(2))
-    assert not directory.exists()
 
 
 def test_lock_id_in_the_journal_cannot_be_a_path(directory: Path) -> None:

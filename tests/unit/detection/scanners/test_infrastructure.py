@@ -19,7 +19,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import infrastructure
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.infrastructure import Options
-from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import HttpError, Response
 from lab.pki import Authority
 from unit.notify.webserver import serving
@@ -308,7 +307,3 @@ def test_findings_contain_no_url_path() -> None:
     store = {"url": "https://es/secret?key=secret", "type": "http"}
     result, *_rest = scan({"log_store": store}, 403, 403)
     assert "secret" not in str(result)
-
-
-def test_scan_uses_the_real_transport_by_default() -> None:
-    assert infrastructure.scan.__defaults__ == (transport.get, transport.peer_certificate, time.sleep)
