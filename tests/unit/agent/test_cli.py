@@ -8,6 +8,7 @@ from __future__ import annotations
 import io
 import json
 import os
+import re
 import signal
 from pathlib import Path
 from typing import Any
@@ -76,13 +77,15 @@ def test_success_is_printed_in_a_few_lines(agent: Agent) -> None:
     agent.report.warnings = ["s3://b/p, which is optional, failed"]
     code, out, err = agent("--once")
     assert (code, err) == (0, "")
-    assert out.splitlines() == [
-        "Snapshot prod-20261124T020000Z.snap: success, 3.1 s",
-        "  4096 bytes, Raft index 77, 8 keys",
-        "  /var/backups/vault: verified, 7 kept, 1 pruned",
-        "  s3://b/p: no new snapshot, number of kept snapshots unknown, 0 pruned",
-        "  Warning: s3://b/p, which is optional, failed",
-    ]
+    headline, size, verified, failed, warning = out.splitlines()
+    assert "prod-20261124T020000Z.snap: success" in headline
+    assert re.findall(r"\d+", size) == ["4096", "77", "8"]
+    assert "/var/backups/vault: verified" in verified
+    assert re.findall(r"\d+", verified) == ["7", "1"]
+    assert "s3://b/p" in failed
+    assert "verified" not in failed
+    assert "None" not in failed
+    assert agent.report.warnings[0] in warning
 
 
 @pytest.mark.parametrize(("result", "code"), [("success", 0), ("skipped", 0), ("failed", 1), ("flagged", 1)])

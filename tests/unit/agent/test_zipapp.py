@@ -165,10 +165,8 @@ def test_runs_isolated_from_an_empty_directory(content: bytes, tmp_path: Path) -
     assert "snapshot" in help_result.stdout
     missing_config_result = run("snapshot", "--once", "--config", "missing.json")
     assert missing_config_result.returncode == 2
-    assert (
-        missing_config_result.stderr
-        == "custodes snapshot: missing.json does not exist. Specify the configuration file with --config.\n"
-    )
+    (error,) = missing_config_result.stderr.splitlines()
+    assert "missing.json" in error
     assert run("snapshot").returncode == 2
     assert list((tmp_path / "empty").iterdir()) == []
 

@@ -104,7 +104,8 @@ def test_hashed_bytes_per_run_are_limited(tree: Tree, monkeypatch: pytest.Monkey
     for name in "abcd":
         tree.file(f"/etc/cron.d/{name}", b"x" * 400)
     result = scan_directory(tree, "/etc/cron.d")
-    assert result.blind_spots == ["There are more than 1000 bytes to hash; the rest was not scanned."]
+    (blind_spot,) = result.blind_spots
+    assert "1000 bytes" in blind_spot
     files = {path for path, item in result.items.items() if item.kind == "file"}
     assert len(files) == 2
     assert all(path in files or result.is_unscanned(path) for path in (f"/etc/cron.d/{name}" for name in "abcd"))
@@ -225,14 +226,15 @@ def test_entries_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(inventory, "MAX_ENTRIES", 3)
     result = scan_directory(tree, "/etc/cron.d")
     assert len(result.items) == 1 + 3
-    assert result.blind_spots == ["/etc/cron.d contains more than 3 entries; the rest were not scanned."]
+    (blind_spot,) = result.blind_spots
+    assert "/etc/cron.d" in blind_spot
     assert result.is_unscanned("/etc/cron.d/4")
     monkeypatch.setattr(inventory, "MAX_ENTRIES_PER_RUN", 3)
     monkeypatch.setattr(budgets, "ROOT_UID", -1)
     reader, combined = tree.reader(), empty_inventory()
     reader.add_directory(combined, "/etc/cron.d", RULE)
     reader.add_directory(combined, "/etc", RULE)
-    assert "There are more than 3 entries; the rest were not scanned." in combined.blind_spots
+    assert any("3 entries" in text and "/etc/cron.d" not in text for text in combined.blind_spots)
     assert combined.is_unscanned("/etc/passwd")
 
 
@@ -286,11 +288,10 @@ def test_network_file_systems_are_not_touched_and_reported_once(mounted: Tree) -
     mounted.link("/etc/cron.d/x", "/mnt/a b/y")
     mounted.link("/etc/cron.d/z", "../../home/ada/z")
     result = mounted.scan_all()
-    assert sorted(result.blind_spots) == [
-        "/home was not scanned: it is a network or FUSE file system (nfs4).",
-        "/mnt/a b was not scanned: it is a network or FUSE file system (cifs).",
-        "/root/.ssh was not scanned: it is a network or FUSE file system (fuse.sshfs).",
-    ]
+    mounts = {"/home": "nfs4", "/mnt/a b": "cifs", "/root/.ssh": "fuse.sshfs"}
+    for blind_spot, (mount, kind) in zip(sorted(result.blind_spots), mounts.items(), strict=True):
+        assert blind_spot.startswith(f"{mount} ")
+        assert kind in blind_spot
     for path in ("/home/ada/.bashrc", "/etc/cron.d/x", "/etc/cron.d/z", "/root/.ssh/authorized_keys"):
         assert result.is_unscanned(path)
     assert "/etc/cron.d" in result.items

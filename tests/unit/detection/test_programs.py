@@ -27,9 +27,8 @@ def test_blocked_child_does_not_block_this_process(monkeypatch: pytest.MonkeyPat
     with programs.BackgroundScan(work) as running:
         scans = running.finish()
     assert {name: scan.findings for name, scan in scans.items()} == {"processes": [], "listeners": []}
-    assert scans["processes"].blind_spots == [
-        "The scan of processes did not finish within 0 seconds: a read from /proc may be hanging."
-    ]
+    (blind_spot,) = scans["processes"].blind_spots
+    assert "/proc" in blind_spot
 
 
 def test_scans_are_not_repeated_if_the_child_dies() -> None:

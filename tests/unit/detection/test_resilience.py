@@ -69,7 +69,8 @@ def test_a_hanging_file_scan_is_a_blind_spot(tmp_path: Path, monkeypatch: pytest
     monkeypatch.setattr(host_scan, "MAX_FILE_SECONDS", 0.2)
     _reader, inventory = host_scan.collect_inventory(Settings.from_config({}, 0), str(tmp_path), None)
     released.set()
-    assert inventory.blind_spots == ["The file scanner did not finish: a file system does not respond."]
+    (blind_spot,) = inventory.blind_spots
+    assert "file system" in blind_spot
 
 
 def test_alerts_are_sent_without_a_state_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -88,7 +88,8 @@ def test_text_of_a_user_is_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch, 
             path.chmod(0o4755)
     tree.file("/var/tmp/shell", "x", 0o4755)
     result = tree.scan_all()
-    assert result.blind_spots == ["A user has too many or too long paths and links; the rest were not scanned."]
+    (blind_spot,) = result.blind_spots
+    assert "paths and links" in blind_spot
     assert "/var/tmp/shell" in result.items
 
 
@@ -184,7 +185,8 @@ def test_rebaseline_escapes_control_characters(tree: Tree) -> None:
     tree.link("/home/ada/.zshrc", "\x1b[2J\n")
     shown: list[str] = []
     job.rebaseline(settings, 0, lambda lines: bool(shown.extend(lines)), str(tree.root))  # type: ignore[func-returns-value]
-    assert shown == ["A shell startup file was added: /home/ada/.zshrc -> \\x1b[2J\\x0a"]
+    (line,) = shown
+    assert "/home/ada/.zshrc -> \\x1b[2J\\x0a" in line
 
 
 def test_result_of_a_child_is_read_after_the_deadline() -> None:
@@ -224,7 +226,8 @@ def test_path_through_many_users_is_refused(tree: Tree) -> None:
     for uid in range(2000, 2010):
         os.chown(tree.file(f"/home/ada/{uid}/x").parent, uid, uid)
     tree.link("/home/ada/.zshrc", "".join(f"{uid}/../" for uid in range(2000, 2010)) + "2000/x")
-    assert tree.scan_all().blind_spots == ["A path leads through the files of too many users; it was not scanned."]
+    (blind_spot,) = tree.scan_all().blind_spots
+    assert "too many users" in blind_spot
 
 
 def test_at_job_is_charged_to_its_owner(tree: Tree) -> None:

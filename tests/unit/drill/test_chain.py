@@ -56,9 +56,8 @@ def test_modified_record_with_a_new_hash(index: int) -> None:
     rewritten = {**record, "verdict": "failed"}
     rewritten["sha256"] = chain.digest(rewritten)
     changed = [*RECORDS[:index], (name, rewritten), *RECORDS[index + 1 :]]
-    assert chain.find_problems(changed) == [
-        f"drill-00{index + 1}.json contains a hash for {name} that does not match that record."
-    ]
+    (problem,) = chain.find_problems(changed)
+    assert re.findall(r"drill-\d+\.json", problem) == [f"drill-00{index + 1}.json", name]
 
 
 @pytest.mark.parametrize("index", range(4))

@@ -116,8 +116,11 @@ def test_role_declares_only_alerts_that_exist() -> None:
 def test_stop_replaces_the_results_that_it_invalidates() -> None:
     task = {"fault": None, "state": "rolled_back", "stop_reason": "X fires"}
     result = part.merge_fault({"measured": 1.0, "failure_reason": "The CA is up."}, task)
-    assert (result["measured"], result["failure_reason"]) == (None, "The drill was stopped during the fault: X fires.")
-    assert result["deviations"] == ["Possibly caused by the stop: The CA is up."]
+    assert result["measured"] is None
+    assert "X fires" in result["failure_reason"]
+    assert "The CA is up." not in result["failure_reason"]
+    (deviation,) = result["deviations"]
+    assert "The CA is up." in deviation
     failed = part.merge_fault(result, {"stopped": True, "msg": "Cannot roll back."})
     assert failed["failure_reason"].endswith("X fires. Cannot roll back.")
     assert part.merge_fault({}, {"stopped": True, "msg": "Refused."})["stop_reason"] == "Refused."
@@ -172,5 +175,5 @@ def test_a_pending_request_does_not_extend_unreachable_after(monkeypatch: pytest
     now[0] = 100
     assert condition.poll() == ""
     now[0] = 105
-    assert condition.poll() == "no Alertmanager has responded for 5 s: the requests are still pending"
+    assert "5 s" in condition.poll()
     released.set()

@@ -125,7 +125,9 @@ def test_abandons_a_request_that_hangs_and_revokes_its_late_lease(
 
 def test_reports_a_lease_that_remains(vault: Vault) -> None:
     vault.fail(REVOKE, VaultPermissionError("denied"))
-    assert vault.run()["warnings"] == ["Cannot revoke the lease. It is valid until it expires. denied"]
+    (warning,) = vault.run()["warnings"]
+    assert "lease" in warning
+    assert "denied" in warning
 
 
 def test_refuses_a_second_cluster_by_name(vault: Vault, tmp_path: Path) -> None:

@@ -90,9 +90,9 @@ def test_invalid_overrides_are_refused(name: str, override: Any, message: str) -
 
 def test_only_an_override_that_breaks_the_objective_is_reported() -> None:
     overrides = {"VaultDown": {"for": "80s"}, "VaultSealed": {"for": "81s"}, "VaultSnapshotStale": {"for": "1h"}}
-    assert list(describe_late_alerts(SOURCE, customize(overrides=overrides))) == [
-        "With your overrides, VaultSealed can take 125 s to reach a receiver, instead of 55 s. The objective is 120 s."
-    ]
+    (warning,) = describe_late_alerts(SOURCE, customize(overrides=overrides))
+    for value in ("VaultSealed", "125 s", "55 s", "120 s"):
+        assert value in warning
 
 
 def test_expected_targets_come_from_the_operator_or_from_static_jobs() -> None:

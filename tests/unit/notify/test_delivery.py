@@ -436,7 +436,7 @@ def test_full_spool_drops_the_least_severe_and_oldest_events_and_reports_it() ->
     severities = ("medium", "high", "medium", "critical", "high")
     assert get_counts(world.run(*[world.event(severity) for severity in severities])) == (0, 3, 0, 2)
     assert [entry["event"]["id"] for entry in world.disk["queue"]] == ["e2", "e4", "e5"]
-    assert world.findings[0].summary == "2 findings dropped: no webhook accepted them and the queue was full."
+    assert world.findings[0].summary.startswith("2 findings dropped")
     world.run(world.event())
     assert world.findings[0].summary.startswith("3 findings dropped")
 

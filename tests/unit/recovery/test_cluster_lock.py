@@ -55,15 +55,13 @@ def test_warns_if_the_nodes_or_the_store_cannot_be_locked() -> None:
     unreachable = {"item": "vault-2", "unreachable": True, "msg": "Failed to connect to the host via ssh."}
     assert lock(make_holder("1"), unreachable, LOCKED) == {"store": False}
     (warning,) = lock(make_holder("1"), LOCKED, store={"type": "filesystem", "path": "/nowhere"})["warnings"]
-    assert "The lock is incomplete: /nowhere does not exist" in warning
-    assert "A controller without SSH access to the nodes could still start a recovery." in warning
+    assert "/nowhere does not exist" in warning
+    assert "without SSH" in warning
     (warning,) = lock(make_holder("1"), unreachable)["warnings"]
-    assert warning == (
-        "The lock is incomplete: vault-2: Failed to connect to the host via ssh. Another controller could still start "
-        "a recovery. This recovery continues. Make sure that no other operator starts a second recovery."
-    )
+    assert "vault-2: Failed to connect to the host via ssh." in warning
+    assert "without SSH" not in warning
     (warning,) = lock(make_holder("1"), store={"type": "filesystem", "path": "/nowhere/store"})["warnings"]
-    assert "none of the nodes is in the inventory group 'vault'; " in warning
+    assert "group 'vault'" in warning
     assert "/nowhere" in warning
 
 

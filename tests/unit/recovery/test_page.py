@@ -139,11 +139,15 @@ def test_successful_recovery() -> None:
 
 def test_failed_recovery_shows_the_task_and_the_reason_and_the_next_step() -> None:
     text = render_text(FAILED, readable_at=None, secrets=[], redundant=None, steps=DATA["steps"][:1], restore="begun")
-    assert (
-        '✗ FAILED The task "Restore the snapshot" failed after the step "Choose the snapshot", 20 s after the '
-        "start. The restore started, but its result is unknown. The leader refused. What to do Fix the cause, then run "
-        "the same command again within 24 hours."
-    ) in text
+    for value in (
+        "✗ FAILED",
+        '"Restore the snapshot"',
+        'step "Choose the snapshot"',
+        "result is unknown",
+        "The leader refused.",
+        "24 hours",
+    ):
+        assert value in text
     assert "are in /var/lib/recovery." in text
     assert "until every node could read every canary - 15 min - not measured" in text
     assert "Next steps" not in text

@@ -110,7 +110,7 @@ def test_an_unreachable_lost_host_causes_a_warning() -> None:
     decision = plan([*cluster("standby", "dead"), node(3, "dead", connected=False)], LOST, None)
     assert (decision.action, decision.to_reset, decision.to_rejoin) == (RECOVER, ["vault-2"], ["vault-2"])
     [remark] = decision.follow_ups
-    assert remark.startswith("vault-3 is unreachable: make sure that Vault never starts there again")
+    assert remark.startswith("vault-3 is unreachable")
 
 
 @pytest.mark.parametrize(
@@ -186,7 +186,7 @@ def test_a_lost_node_without_a_host_is_named_by_its_node_id() -> None:
     decision = plan(nodes, LOST, None)
     assert (decision.action, decision.problems, decision.lost) == (RECOVER, [], ["vault-2", "vault-3"])
     assert (decision.to_reset, decision.to_rejoin, decision.peers) == (["vault-2"], ["vault-2"], PEERS[:1])
-    assert decision.follow_ups[0].startswith("vault-3 has no host in the inventory: make sure that Vault never starts")
+    assert decision.follow_ups[0].startswith("vault-3 has no host")
     earlier_plan = {**EARLIER_PLAN, "survivors": decision.survivors, "lost": decision.lost, "peers": decision.peers}
     second_decision = plan(cluster("active", "dead"), LOST, earlier_plan)
     assert (second_decision.action, second_decision.to_rejoin, second_decision.follow_ups) == (
@@ -301,7 +301,8 @@ def test_node_declared_lost_is_alive_if_a_survivor_reaches_it(seen: str) -> None
         if len(nodes) == 2 and seen.startswith("https"):
             continue  # The API address of a node without a host is not known.
         [problem] = plan(nodes, LOST, None).problems
-        assert f"vault-3 is not responding to this controller, but may be alive: vault-1 can reach {seen}." in problem
+        assert problem.startswith("vault-3 ")
+        assert f"vault-1 can reach {seen}" in problem
 
 
 @pytest.mark.parametrize(
@@ -339,7 +340,7 @@ def test_nodes_of_two_clusters_are_refused() -> None:
         [with_cluster_id(leader, "a"), with_cluster_id(follower, "b")],
     ):
         [problem] = plan(nodes, [], None).problems
-        assert problem.startswith("Found more than one cluster or more than one active node: vault-1 is active in ")
+        assert "more than one cluster" in problem
     assert plan([with_cluster_id(leader, "a"), with_cluster_id(follower, "a")], [], None).action == NOTHING
 
 

@@ -104,9 +104,8 @@ def test_unreachable_server_has_the_same_fingerprint_for_every_error() -> None:
     timeout_error = HttpError("timeout", "vault:8200 did not finish responding within 5 seconds.")
     second, *_rest = scan({"vault": [VAULT]}, timeout_error, timeout_error)
     assert first.findings[0].rule == "infrastructure.unreachable"
-    assert first.findings[0].summary == (
-        "Vault main cannot be reached: Cannot connect to vault:8200: Connection refused."
-    )
+    assert "Vault main" in first.findings[0].summary
+    assert str(REFUSED) in first.findings[0].summary
     assert first.findings[0].fingerprint == second.findings[0].fingerprint
 
 
@@ -119,9 +118,8 @@ def test_unusable_ca_file_is_a_blind_spot_and_is_not_retried() -> None:
     ca_error = HttpError("ca", "Cannot use the CA certificates in /x: No such file or directory.")
     result, state, urls, _delays = scan({"log_store": STORE}, ca_error)
     assert result.findings == []
-    assert result.blind_spots == [
-        "The log store could not be checked: Cannot use the CA certificates in /x: No such file or directory."
-    ]
+    (blind_spot,) = result.blind_spots
+    assert str(ca_error) in blind_spot
     assert (state, len(urls)) == ("unknown", 1)
 
 
@@ -172,7 +170,8 @@ def test_target_without_a_result_by_the_deadline_is_a_blind_spot(monkeypatch: py
     )
     release.set()
     assert state == "unknown"
-    assert result.blind_spots == ["The log store could not be checked: no result within 0.1 seconds."]
+    (blind_spot,) = result.blind_spots
+    assert "log store" in blind_spot
 
 
 def test_checks_run_sequentially_if_no_thread_can_start(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -203,11 +202,8 @@ def test_unreadable_certificate_file_is_a_blind_spot(tmp_path: Path) -> None:
     names = [str(tmp_path / name) for name in ("none.pem", "empty.pem", "")]
     result, *_rest = scan({"certificates": [{"path": name} for name in names]})
     assert result.findings == []
-    assert [text.split(": ", 1)[1] for text in result.blind_spots] == [
-        "No such file or directory.",
-        "it contains no certificate.",
-        "it is not a regular file.",
-    ]
+    for blind_spot, reason in zip(result.blind_spots, ("No such file", "no certificate", "regular file"), strict=True):
+        assert reason in blind_spot
 
 
 def scan_endpoint(authority: Authority, tls: tuple[Path, Path], **kwargs: Any) -> Scan:

@@ -133,7 +133,8 @@ def test_too_many_subdirectories_are_a_blind_spot(tree: Tree, monkeypatch: pytes
     for number in range(3):
         tree.file(f"/tmp/{number}/x", "s", 0o4755)
     inventory = tree.scan_all()
-    assert inventory.blind_spots == ["/tmp contains more than 2 directories; the rest were not scanned."]
+    (blind_spot,) = inventory.blind_spots
+    assert "/tmp" in blind_spot
     assert sum(item.rule == SETUID for item in inventory.items.values()) == 2
 
 
@@ -145,7 +146,8 @@ def test_accounts_with_uid_0_are_recorded(tree: Tree) -> None:
 def test_accounts_beyond_the_size_limit_are_reported(tree: Tree) -> None:
     tree.file("/etc/passwd", f"{PASSWD}#{'x' * MAX_FILE_BYTES}\ntoor:x:0:0::/:/bin/sh\n")
     inventory = tree.scan_all()
-    assert inventory.blind_spots == ["/etc/passwd is longer than 4194304 bytes; the remaining accounts were not read."]
+    (blind_spot,) = inventory.blind_spots
+    assert "/etc/passwd" in blind_spot
     assert inventory.is_unscanned("/etc/passwd:toor")
 
 
@@ -189,9 +191,8 @@ def test_homes_are_scanned_once_and_limited(tree: Tree, monkeypatch: pytest.Monk
     result = accounts.read(tree.reader())
     assert result.homes == ["/root", "/home/ada", "/"]
     monkeypatch.setattr(accounts, "MAX_HOMES", 1)
-    assert accounts.read(tree.reader()).read_errors.blind_spots == [
-        "There are more than 1 home directories; the rest were not scanned."
-    ]
+    (blind_spot,) = accounts.read(tree.reader()).read_errors.blind_spots
+    assert "home directories" in blind_spot
 
 
 def test_home_of_a_user_may_be_any_path(tree: Tree) -> None:

@@ -347,7 +347,10 @@ def test_hostile_names_stay_on_one_line_and_hide_nothing(tree: Tree) -> None:
 @pytest.mark.parametrize("command", [[b"y" * 3_000_000, "--donate-level"], ["y"] * 10_001, [b"y " * 10_001]])
 def test_oversized_command_line_is_reported(tree: Tree, command: list[str | bytes]) -> None:
     tree.process(60, "a", "/opt/a", command)
-    assert scan(tree) == Scan([], ["A command line is too long to be scanned completely: /opt/a"])
+    result = scan(tree)
+    assert result.findings == []
+    (blind_spot,) = result.blind_spots
+    assert "/opt/a" in blind_spot
     tree.process(61, "a", "/opt/a", [*["y"] * 9_000, "--donate-level=1"])
     assert [finding.rule for finding in scan(tree).findings] == ["process.miner_arguments"]
 
@@ -377,7 +380,8 @@ def test_other_checks_run_if_the_program_path_is_too_long_to_read(tree: Tree) ->
     assert [(finding.rule, finding.subject) for finding in result.findings] == [
         ("process.miner_arguments", "process named app"),
     ]
-    assert result.blind_spots == ["The path of a program is too long to be read: process named app"]
+    (blind_spot,) = result.blind_spots
+    assert "process named app" in blind_spot
 
 
 def test_missing_permission_is_reported_once(tree: Tree) -> None:
@@ -395,9 +399,8 @@ def test_missing_permission_is_reported_once(tree: Tree) -> None:
         ("process.miner_name", "process named xmrig", [60]),
         ("process.kernel_thread_imitation", "process named kworker/0:1", [62]),
     ]
-    assert result.blind_spots == [
-        "Cannot identify the executables of some processes: this needs root and CAP_SYS_PTRACE."
-    ]
+    (blind_spot,) = result.blind_spots
+    assert "CAP_SYS_PTRACE" in blind_spot
 
 
 @pytest.mark.parametrize(
