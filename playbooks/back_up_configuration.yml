@@ -87,7 +87,10 @@
 
         - name: Encrypt and store the archives of all hosts
           custodes.security_dr.configuration_snapshot:
-            stores: "{{ ([vault_recovery_store] + vault_recovery_other_stores | default([])) | map('combine', __configuration_keys) }}"
+            stores: >-
+              {{ (vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
+              + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true))
+              | map('combine', __configuration_keys) }}
             directory: "{{ __configuration_local.path }}"
           check_mode: "{{ ansible_check_mode }}"
           delegate_to: localhost

@@ -26,18 +26,20 @@
   gather_facts: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    __vault_diff_store: "{{ vault_secrets_store | default(vault_recovery_store) | default({}) }}"
+    __vault_diff_stores: >-
+      {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=true)
+      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true) }}
   module_defaults:
     custodes.security_dr.vault_snapshot_diff_info: "{{ vault_secrets_node | default({}) }}"
   tasks:
     - name: Fail if no store is set
       ansible.builtin.fail:
         msg: "Cannot compare snapshots: set vault_recovery_store or vault_secrets_store."
-      when: __vault_diff_store | length == 0
+      when: __vault_diff_stores | length == 0
 
     - name: Compare the snapshots
       custodes.security_dr.vault_snapshot_diff_info:
-        stores: "{{ [__vault_diff_store] }}"
+        stores: "{{ __vault_diff_stores }}"
         old: "{{ vault_diff_old | default(omit) }}"
         new: "{{ vault_diff_new | default(omit) }}"
         depth: "{{ vault_diff_depth | default(omit) }}"

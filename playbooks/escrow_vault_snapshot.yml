@@ -6,7 +6,7 @@
 #     -e @escrow.yml --ask-vault-pass
 #
 # vault_escrow_snapshot  Snapshot file or directory on the controller. If it is a directory, the newest intact snapshot is used.
-# vault_escrow_stores  List of stores for the escrow snapshot, such as {type: s3, bucket: ..., prefix: escrow/prod} or {type: filesystem, path: ...}.
+# vault_escrow_stores  List of stores for the escrow snapshot, such as s3://BUCKET/escrow/prod or a path.
 #   vault_escrow_host connects to these stores. Each store needs a prefix or directory that holds no other snapshots.
 # vault_escrow_host  Isolated inventory host with Vault installed. The host is allowed to reach the KMS and the stores. It must not reach any system
 #   that Vault manages, because a restored copy of Vault revokes expired leases. Defaults to the controller.
@@ -118,7 +118,7 @@
             seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
             seal_options: "{{ vault_escrow_seal | default({}) }}"
             seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"
-            stores: "{{ vault_escrow_stores }}"
+            stores: "{{ vault_escrow_stores | custodes.security_dr.stores('vault_escrow_stores') }}"
             canaries: "{{ vault_escrow_canaries | default([]) }}"
             must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
             vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"

@@ -26,24 +26,28 @@
   gather_facts: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    __vault_snapshot_directory:
-      type: filesystem
-      path: "{{ vault_recovery_snapshot | custodes.security_dr.controller_path }}"
-    __vault_snapshot_store: "{{ __vault_snapshot_directory if '/' in vault_recovery_snapshot | default('') else vault_recovery_store | default({}) }}"
+    __vault_snapshot_place: "{{ vault_recovery_snapshot | default('') }}"
+    __vault_snapshot_directory: >-
+      {{ __vault_snapshot_place | custodes.security_dr.controller_path if '/' in __vault_snapshot_place and '://' not in __vault_snapshot_place else '' }}
+    __vault_snapshot_named: "{{ __vault_snapshot_directory or (__vault_snapshot_place if '://' in __vault_snapshot_place else '') }}"
+    __vault_snapshot_configured: >-
+      {{ vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
+      + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true) }}
+    __vault_snapshot_listed: "{{ __vault_snapshot_named | custodes.security_dr.stores('vault_recovery_snapshot') or __vault_snapshot_configured }}"
   tasks:
     - name: Fail if no store or directory is set
       ansible.builtin.fail:
         msg: "Cannot list snapshots: set vault_recovery_store, or set vault_recovery_snapshot to the path of a directory, such as ./snapshots/."
-      when: __vault_snapshot_store | length == 0
+      when: __vault_snapshot_listed | length == 0
 
     - name: Fail if the directory does not exist
       ansible.builtin.fail:
-        msg: "Cannot list snapshots: {{ __vault_snapshot_directory.path }} is not a directory that you can open. Correct vault_recovery_snapshot."
-      when: "'/' in vault_recovery_snapshot | default('') and __vault_snapshot_directory.path is not directory"
+        msg: "Cannot list snapshots: {{ __vault_snapshot_directory }} is not a directory that you can open. Correct vault_recovery_snapshot."
+      when: __vault_snapshot_directory | length > 0 and __vault_snapshot_directory is not directory
 
     - name: Read the list of snapshots and their manifests
       custodes.security_dr.vault_snapshot_store_info:
-        stores: "{{ [__vault_snapshot_store] + ([] if '/' in vault_recovery_snapshot | default('') else vault_recovery_other_stores | default([])) }}"
+        stores: "{{ __vault_snapshot_listed }}"
         limit: "{{ vault_snapshot_list_limit | default(35) }}"
       register: __vault_snapshot_list
 

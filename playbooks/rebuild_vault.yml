@@ -30,7 +30,10 @@
   gather_facts: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    __rebuild_given: "{{ vault_recovery_age_identity | default(vault_recovery_store.age_identity, true) | default('') }}"
+    __rebuild_stores: >-
+      {{ vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
+      + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true) }}
+    __rebuild_given: "{{ vault_recovery_age_identity | default(__rebuild_stores[0].age_identity, true) | default('') }}"
     __rebuild_identity: "{{ __rebuild_given or __rebuild_prompt.user_input | default('') }}"
   tasks:
     - name: Fail if no store is set
@@ -53,7 +56,7 @@
 
     - name: Fetch, decrypt and verify the configuration
       custodes.security_dr.configuration_snapshot_fetch:
-        stores: "{{ ([vault_recovery_store] + vault_recovery_other_stores | default([])) | map('combine', {'age_identity': __rebuild_identity}) }}"
+        stores: "{{ __rebuild_stores | map('combine', {'age_identity': __rebuild_identity}) }}"
         name: "{{ configuration_snapshot | default('latest') }}"
         dest: "{{ vault_recovery_directory | default('vault-recovery') | custodes.security_dr.controller_path }}"
       register: __rebuild_saved

@@ -7,7 +7,7 @@
 #
 # vault_secrets_paths  Objects to compare and restore: a list, or one path. A final slash selects a directory, and * matches any text.
 # vault_secrets_vault  Connection and login options for the live cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
-# vault_secrets_store  Snapshot store, such as {type: s3, bucket: ..., prefix: prod}. Defaults to vault_recovery_store.
+# vault_secrets_store  Snapshot store, such as s3://BUCKET/prod. Defaults to vault_recovery_store.
 # vault_secrets_node  Options of the restored node, such as seal_options and restored_role_id. Without a login, the playbook asks for key shares.
 # vault_secrets_snapshot  latest, previous, a name or a time. Defaults to the newest snapshot before vault_secrets_since, or to latest.
 # vault_secrets_since  Leave out the changes before this time, such as 2026-11-24T14:00:00Z.
@@ -35,7 +35,9 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    __vault_secrets_store: "{{ vault_secrets_store | default(vault_recovery_store) | default({}) }}"
+    __vault_secrets_stores: >-
+      {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=true)
+      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true) }}
     __vault_secrets_node: "{{ vault_secrets_node | default({}) }}"
     __vault_secrets_directory: >-
       {{ vault_secrets_directory | default('~/vault-secrets-recovery') | custodes.security_dr.controller_path if inventory_hostname == 'localhost'
@@ -52,7 +54,7 @@
     - name: Fail if the paths or the store are not set
       ansible.builtin.fail:
         msg: "Cannot compare: set vault_secrets_paths, such as secret/app/db, and vault_secrets_store. Nothing was changed."
-      when: vault_secrets_paths | default([]) | length == 0 or __vault_secrets_store | length == 0
+      when: vault_secrets_paths | default([]) | length == 0 or __vault_secrets_stores | length == 0
 
     - name: Fail if more than one host is selected
       ansible.builtin.fail:
@@ -76,7 +78,7 @@
 
     - name: Compare the snapshot with the live cluster
       custodes.security_dr.vault_secrets_compare:
-        stores: "{{ [__vault_secrets_store] }}"
+        stores: "{{ __vault_secrets_stores }}"
         snapshot: "{{ vault_secrets_snapshot | default(vault_secrets_since) | default('latest') }}"
         paths: "{{ [vault_secrets_paths] | flatten }}"
         since: "{{ vault_secrets_since | default(omit) }}"
@@ -147,7 +149,7 @@
 
         - name: Write the objects to the live cluster, and read them back
           custodes.security_dr.vault_secrets_restore:
-            stores: "{{ [__vault_secrets_store] }}"
+            stores: "{{ __vault_secrets_stores }}"
             comparison_id: "{{ __vault_secrets_comparison.comparison_id }}"
             confirm: "{{ __vault_secrets_confirmation }}"
             confirm_grants: "{{ __vault_secrets_grants }}"

@@ -29,7 +29,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.sett
     Settings,
     refuse_strings,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
+    STORES_SPEC,
+    is_url,
+    locate_snapshot,
+    parse_stores,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
 
@@ -98,6 +103,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> Settings:
     """Return the settings from the role's variables and the inventory. Raises RecoveryError."""
     refuse_strings(options)
+    options = {**options, **_read_stores(options)}
     result = ArgumentSpecValidator(_OPTIONS).validate(
         {name: value for name, value in options.items() if value not in (None, {})}
     )
@@ -122,6 +128,18 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
         return settings
     hosts = [_read_host(name, variables) for name in drill["hosts"]]
     return settings.for_drill(hosts, controller_path(drill["directory"]), str(drill["lock_id"]), float(drill["rto"]))
+
+
+def _read_stores(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options store and other_stores as dictionaries. A snapshot that is a URL replaces both."""
+    stores = parse_stores(options.get("store"), "vault_recovery_store", controller_path)
+    others = parse_stores(options.get("other_stores"), "vault_recovery_other_stores", controller_path)
+    if not is_url(url := str(options.get("snapshot") or "")):
+        return {"store": stores[0] if stores else {}, "other_stores": stores[1:] + others}
+    store, snapshot = locate_snapshot(url, "vault_recovery_snapshot", stores + others)
+    if store["type"] == "filesystem":
+        return _read_stores({**options, "snapshot": ""}) | {"snapshot": parse_stores(url, "")[0]["path"]}
+    return {"store": store, "other_stores": [], "snapshot": snapshot}
 
 
 def _convert_store(store: Mapping[str, Any]) -> dict[str, Any]:

@@ -18,20 +18,29 @@ requirements:
 options:
   stores:
     description:
-      - One or more snapshot stores.
+      - One or more snapshot stores. A single store needs no list.
+      - A store is a dictionary, a path, or a URL as in O(stores[].url).
     type: list
     elements: dict
     required: true
     aliases: [destinations]
     suboptions:
+      url:
+        description:
+          - Path or URL of the store, such as V(s3://BUCKET/PREFIX), V(gs://BUCKET/PREFIX) or V(az://CONTAINER/PREFIX).
+          - The query of a URL can set each option that is not secret.
+          - C(docs/reference/snapshot-stores.md) lists all forms.
+          - O(stores[].bucket), O(stores[].container) and O(stores[].path) also accept a URL.
+        type: str
+        version_added: 1.1.0
       type:
         description:
+          - Type of the store. Required unless a URL or a path implies it.
           - V(filesystem) is a local or mounted directory. V(s3) is a bucket in S3 or in an S3-compatible service.
           - V(gcs) is a bucket in Google Cloud Storage, and V(azure) is a container in Azure Blob Storage.
             C(docs/reference/snapshot-stores.md) lists their options.
         type: str
         choices: [azure, filesystem, gcs, s3]
-        required: true
       required:
         description:
           - Whether the backup fails if it cannot write a verified copy to this store. Other modules ignore this option.

@@ -147,15 +147,39 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         self._private = {name: {"no_log": True} for name in private}
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
         self._is_inspected = False
-        self.params: dict[str, Any] = {}
+        self._params: dict[str, Any] = {}
+        self._normalizers: dict[str, Callable[[object, str], object]] = {
+            name: rules["context"]["normalize"]
+            for option, rules in argument_spec.items()
+            if "context" in rules
+            for name in (option, *rules.get("aliases", ()))
+        }
+        self._refused = ""
         super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
         task_options = self._inspect_task_options()
         shown = mask_values(self._describe_options(), self.no_log_values)
         self.log(" ".join(["Invoked with", *(f"{name}={value}" for name, value in shown.items())]), shown)
         if message := empty_options(self.argument_spec, task_options) or empty_items(self.argument_spec, self.params):
             self.fail_json(msg=message, error_type="OptionError")
+        if self._refused:
+            self.fail_json(msg=f"{self._refused} Nothing was changed.", error_type="OptionError")
         if vault:
             self.need_hvac()
+
+    @property
+    def params(self) -> dict[str, Any]:
+        """The options. Those with ``context: {normalize: FUNCTION}`` are converted before Ansible validates them."""
+        return self._params
+
+    @params.setter
+    def params(self, options: dict[str, Any]) -> None:
+        self._params = options
+        for name in self._normalizers.keys() & (options or {}).keys():
+            try:
+                options[name] = self._normalizers[name](options[name], name)
+            except CustodesError as error:
+                # Ansible's own message would quote the value, which may be a secret.
+                options[name], self._refused = [], str(error)
 
     def _inspect_task_options(self) -> dict[str, Any]:
         """Return the options as the task set them. Mask the private ones, and fail if they have a YAML mistake."""

@@ -35,9 +35,12 @@ class Snapshot:
         """Add this command's options."""
         mode = parser.add_mutually_exclusive_group(required=True)
         mode.add_argument("action", nargs="?", choices=("list", "verify", "fetch", "diff"), help="use stored snapshots")
-        parser.add_argument("names", nargs="*", metavar="SNAPSHOT", help="latest, previous, a name or a time")
+        parser.add_argument("names", nargs="*", metavar="SNAPSHOT", help="latest, previous, a name, a time or a URL")
         parser.add_argument(
-            "--store", action="append", default=[], help="directory, s3://… or gs://… instead of the configured stores"
+            "--store",
+            action="append",
+            default=[],
+            help="directory or URL (s3://, gs://, az://) instead of the configured stores",
         )
         parser.add_argument("--identity", metavar="FILE", help="private age key")
         parser.add_argument("--dest", metavar="PATH", help="target of fetch, or temporary directory of verify and diff")

@@ -16,13 +16,14 @@ from typing import Any, Optional, TextIO
 from ..backup import diff
 from ..backup.fetch import LATEST, PREVIOUS, fetch
 from ..backup.listing import summarize_stores
-from ..base.errors import ConfigError, CustodesError
+from ..base.errors import ConfigError, CustodesError, StoreError
 from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
 from ..stores import open_store
 from ..stores.base import Store
 from ..stores.metered import MeteredStore
+from ..stores.options import is_url, locate_snapshot, parse_store, parse_stores
 from .config import read_config
 
 CANDIDATES = 3
@@ -95,29 +96,40 @@ _ACTIONS: Mapping[str, tuple[Callable[[Sequence[Store], Any], Result], int]] = {
 """The function of each action, and the number of snapshots that it accepts."""
 
 
-def _parse_store(text: str) -> dict[str, Any]:
-    scheme, separator, rest = text.partition("://")
-    if not separator:
-        if not os.path.isdir(text):
-            raise ConfigError(f"{text} is not a directory.")
-        return {"type": "filesystem", "path": str(Path(text).absolute())}
-    if scheme not in ("s3", "gs"):
-        raise ConfigError(
-            "--store takes a directory, s3://BUCKET/PREFIX or gs://BUCKET/PREFIX. Otherwise use --config."
-        )
-    bucket, _slash, prefix = rest.partition("/")
-    return {"type": "gcs" if scheme == "gs" else "s3", "bucket": bucket, "prefix": prefix}
+def _make_absolute(path: str) -> str:
+    return str(Path(path).expanduser().absolute())
+
+
+def _read_stores(options: Any, environ: Mapping[str, str]) -> list[dict[str, Any]]:
+    """Return the stores of the command. A snapshot that is named by its URL brings its own store."""
+    items = [parse_store(text, "--store", _make_absolute) for text in options.store]
+    for item in items:
+        if item["type"] == "filesystem" and not os.path.isdir(item["path"]):
+            raise ConfigError(f"{item['path']} is not a directory.")
+    has_url = any(map(is_url, options.names))
+    if not items and (not has_url or os.access(options.config, os.R_OK)):
+        items = parse_stores(read_config(options.config, environ).get("destinations"), "destinations")
+    located: list[dict[str, Any]] = []
+    for number, name in enumerate(options.names):
+        if is_url(name):
+            store, options.names[number] = locate_snapshot(name, "the snapshot", items)
+            located += [] if store in located else [store]
+    return located or items
 
 
 def _open_stores(options: Any, environ: Mapping[str, str]) -> list[Store]:
-    items = list(map(_parse_store, options.store)) or read_config(options.config, environ).get("destinations") or []
+    is_named = bool(options.store) or any(map(is_url, options.names))
+    try:
+        items = _read_stores(options, environ)
+    except StoreError as error:
+        raise ConfigError(str(error)) from error
     try:
         identity = read_secret(options.identity) if options.identity else None
     except OSError as error:
         raise ConfigError(f"Cannot read the file in --identity: {explain(error)}.") from None
     # The bandwidth limit is for unattended runs.
     items = [{**item, "max_mib_per_second": None} for item in items]
-    keyed = ({"age_identity": identity} if identity and (options.store or "age_recipients" in x) else {} for x in items)
+    keyed = ({"age_identity": identity} if identity and (is_named or "age_recipients" in x) else {} for x in items)
     try:
         return [open_store({**item, **key}) for item, key in zip(items, keyed)]
     except CustodesError as error:

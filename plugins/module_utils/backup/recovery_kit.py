@@ -13,6 +13,7 @@ from ..base.directories import open_directory
 from ..base.errors import FileError
 from ..base.files import explain, read_regular
 from ..base.paths import split
+from ..stores.options import parse_stores
 
 VAULT_CA, STORE_CA = "vault-ca.pem", "store-ca.pem"
 MAX_BUNDLE_BYTES = 4 * 2**20
@@ -65,7 +66,7 @@ vault_recovery_canaries: []
 """
 
 
-def write_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> list[str]:
+def write_kit(directory: str, vault: Mapping[str, Any], destinations: object) -> list[str]:
     """Create a directory (0700) with recovery.yml, the CA certificates and an ansible.cfg (0600).
 
     The kit uses the backup's first bucket, or its first directory if there is no bucket. It includes the credentials of
@@ -74,7 +75,7 @@ def write_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mappi
     Args:
         directory: must not exist.
         vault: connection options of the backup.
-        destinations: validated store options, with their credentials.
+        destinations: validated stores, with their credentials.
 
     Returns:
         Warnings about things that the kit cannot contain.
@@ -82,7 +83,8 @@ def write_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mappi
     Raises:
         FileError: the directory exists, or a file cannot be read or written.
     """
-    destination = next((candidate for candidate in destinations if candidate["type"] != "filesystem"), destinations[0])
+    stores = parse_stores(destinations, "destinations")
+    destination = next((candidate for candidate in stores if candidate["type"] != "filesystem"), stores[0])
     store = {
         name: value for name, value in destination.items() if value is not None and name not in _BACKUP_ONLY_OPTIONS
     }

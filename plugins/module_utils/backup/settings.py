@@ -13,6 +13,7 @@ from typing import Any
 from ..base.errors import ConfigError
 from ..stores import open_store
 from ..stores.base import Store
+from ..stores.options import parse_stores
 from ..vault.approle import check_role_path
 from ..vault.connection import Connection
 from ..vault.products import read_variable
@@ -147,9 +148,10 @@ def _read_number(config: Mapping[str, Any], name: str) -> Any:
     return value
 
 
-def _parse_destinations(entries: Any) -> list[Destination]:
+def _parse_destinations(value: object) -> list[Destination]:
+    entries = parse_stores(value, "destinations")
     if not entries:
-        raise ConfigError("The configuration has no destination. Add one, with its type, to the destinations option.")
+        raise ConfigError("The configuration has no destination. Add a URL or a path to the destinations option.")
     destinations = []
     for options in entries:
         rule, hours = options.get("retention"), options.get("interval_hours") or 0

@@ -35,6 +35,7 @@ from ..snapshot import manifest as manifests
 from ..snapshot.manifest import known_dependencies
 from ..stores import open_store
 from ..stores.base import Store, get_restore_test_name
+from ..stores.options import parse_stores
 from ..vault.secrets import check_secret
 from . import secrets_compare, secrets_objects
 from .node import Restored, download, restored_node
@@ -76,7 +77,7 @@ class Settings:
     def from_config(cls, config: Mapping[str, Any]) -> Settings:
         """Validate a configuration. Raises ConfigError and StoreError."""
         spec: dict[str, tuple[Kind, Any]] = {
-            "stores": (list, []),
+            "stores": ((list, dict, str), []),
             "node": (dict, {}),
             "canaries": (list, []),
             "max_key_loss_percent": (float, 50),
@@ -95,7 +96,7 @@ class Settings:
             if not values[name]:
                 raise ConfigError(f"Configuration option '{name}' is empty. A restore test needs at least one entry.")
         return cls(
-            [open_store(store) for store in values["stores"]],
+            [open_store(store) for store in parse_stores(values["stores"], "stores")],
             NodeOptions.from_options(node),
             list(map(str, values["canaries"])),
             values["max_key_loss_percent"],

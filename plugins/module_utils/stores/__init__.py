@@ -17,7 +17,7 @@ from .encrypted import EncryptedStore
 from .filesystem import FilesystemStore
 from .gcs import GcsStore
 from .metered import MeteredStore, limit_rate
-from .options import BACKUP_OPTIONS, OPTIONS, REQUIRED
+from .options import BACKUP_OPTIONS, OPTIONS, REQUIRED, parse_store
 from .s3 import S3Store
 from .s3_client import format_label
 
@@ -28,11 +28,11 @@ _ENDPOINT = r"(https://[^/?#@\s]+|http://(127\.0\.0\.1|localhost|\[::1\])(:\d+)?
 _REQUIRED_TOGETHER = (("access_key", "secret_key"), ("object_lock_mode", "object_lock_days"))
 
 
-def open_store(options: Mapping[str, Any]) -> Store:
+def open_store(options: Mapping[str, Any] | str) -> Store:
     """Return the store that these options describe, without sending a request or writing a file.
 
     Args:
-        options: ``type`` and the options of that type. An option that is None counts as not set.
+        options: a store in any form that `parse_store` accepts. An option that is None counts as not set.
 
     Returns:
         The store.
@@ -40,7 +40,7 @@ def open_store(options: Mapping[str, Any]) -> Store:
     Raises:
         StoreError: An option is unknown, missing or invalid, or a Python package is missing.
     """
-    set_options = {name: value for name, value in options.items() if value is not None}
+    set_options = {name: value for name, value in parse_store(options).items() if value is not None}
     kind = set_options.get("type")
     if kind not in OPTIONS:
         raise StoreError(f"A destination's type must be one of {', '.join(sorted(OPTIONS))}, not {kind!r}.")

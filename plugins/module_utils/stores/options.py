@@ -3,12 +3,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The options of all stores, as Ansible argument specs. Modules, the agent's configuration and the checks use them.
 
-doc_fragments/store.py documents them.
+doc_fragments/store.py documents them. `parse_store` turns a store as people write it, such as a URL or a path, into
+these options. Its messages quote no value, because a URL may contain a secret.
 """
 
 from __future__ import annotations
 
-from typing import Any
+import ast
+import json
+import os
+import re
+import shlex
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from typing import Any, Optional
+from urllib.parse import unquote
+
+from ..base.errors import StoreError
 
 TIMEOUT = 60
 """Default of the option timeout, in seconds."""
@@ -67,7 +78,7 @@ for _options in OPTIONS.values():
 REQUIRED = {"filesystem": ("path",), "s3": ("bucket",), "gcs": ("bucket",), "azure": ("endpoint_url", "container")}
 
 BACKUP_OPTIONS: dict[str, dict[str, Any]] = {
-    "type": {"type": "str", "choices": sorted(OPTIONS), "required": True},
+    "type": {"type": "str", "choices": sorted(OPTIONS)},
     "required": {"type": "bool", "default": True},
     "interval_hours": {"type": "float"},
     "retention": {
@@ -84,13 +95,256 @@ BACKUP_OPTIONS: dict[str, dict[str, Any]] = {
 }
 """Options of a backup destination that the store itself does not use."""
 
+Resolve = Optional[Callable[[str], str]]
+
+ACCOUNT_VARIABLES = ("AZURE_STORAGE_ACCOUNT_NAME", "AZURE_STORAGE_ACCOUNT", "AZURE_ACCOUNT_NAME")
+"""The variables from which fsspec, the Azure CLI and restic read the storage account."""
+
+_URL = r"(?i)[a-z][a-z0-9+.-]*://|file:/|arn:[\w-]+:s3:::"
+_AWS = r"s3(?:[.-]dualstack)?(?:[.-](?P<region>[a-z]{2}(?:-[a-z]+)+-\d))?\.amazonaws\.com(?:\.cn)?"
+_ACCOUNT = (
+    r"(?P<account>[a-z0-9]+)\.(?:blob|dfs)\.(?P<cloud>core\.(?:windows\.net|usgovcloudapi\.net|chinacloudapi\.cn))"
+)
+_BUCKET, _PREFIX = r"(?P<bucket>[\w.-]+)", r"(?:/(?P<prefix>.*))?"
+_FORMS = (
+    ("s3", rf"s3[an]?://{_BUCKET}{_PREFIX}"),
+    ("s3", rf"arn:[\w-]+:s3:::{_BUCKET}(?:/(?P<prefix>.*?)\*?)?"),
+    ("s3", rf"https://{_AWS}/{_BUCKET}{_PREFIX}"),
+    ("s3", rf"https://{_BUCKET}\.{_AWS}{_PREFIX}"),
+    ("s3", rf"https://(?:[\w-]+\.)*(?P<console>console)\.aws\.amazon\.com/s3/(?:buckets|object)/{_BUCKET}/?"),
+    ("gcs", rf"gc?s://{_BUCKET}{_PREFIX}"),
+    ("gcs", rf"https://storage\.(?:googleapis|cloud\.google)\.com/{_BUCKET}{_PREFIX}"),
+    ("gcs", rf"https://{_BUCKET}\.storage\.googleapis\.com{_PREFIX}"),
+    (
+        "gcs",
+        (
+            r"https://(?P<console>console)\.cloud\.google\.com/storage/browser/(?:_details/)?"
+            rf"{_BUCKET}(?:/(?P<prefix>[^;]*))?(?:;.*)?"
+        ),
+    ),
+    ("azure", rf"(?:az|azure|abfss?|wasbs?)://{_BUCKET}(?:@{_ACCOUNT})?{_PREFIX}"),
+    ("azure", rf"https://{_ACCOUNT}/{_BUCKET}{_PREFIX}"),
+    ("filesystem", r"file:(?://(?:localhost)?(?=[/~.])|(?!//))(?P<path>.+)"),
+)
+_ADVICE = (
+    "Use s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX, or a path that starts with a slash. For "
+    "another S3 server, use s3://BUCKET/PREFIX?endpoint_url=https://HOST"
+)
+_USE_OPTIONS = "Set the store to a dictionary, with the URL in url and each secret in its own option"
+
+
+def parse_store(value: object, name: str = "the store", resolve: Resolve = None) -> dict[str, Any]:
+    """Return the options of a store, with `type` and without `url`. `open_store` checks them.
+
+    Args:
+        value: a URL, a path, or a dictionary. It may have the URL in url, bucket, container or path.
+        name: the variable that the user has set, for messages.
+        resolve: makes a path absolute. Without it, a path stays as it is, because it may be on another host.
+
+    Raises:
+        StoreError: the value is not a store, contradicts itself, or has a secret in a URL.
+    """
+    with _naming(name):
+        return _expand(_read_dictionary(value), resolve)
+
+
+def parse_stores(value: object, name: str, resolve: Resolve = None) -> list[dict[str, Any]]:
+    """Return the options of each store in a list, or of a single store. See `parse_store`."""
+    if isinstance(value, str):
+        text = value.strip()
+        value = _load(text) if text.startswith(("[", "{")) else None
+        if value is None and text:
+            value = re.split(r"\s*,\s*(?=\w+://|[/~])", text) if not re.match(r"[\[{]|\w+=", text) else text
+    if not isinstance(value, (list, tuple)):
+        return [parse_store(value, name, resolve)] if value else []
+    return [
+        parse_store(item, f"{name}[{number}]" if len(value) > 1 else name, resolve) for number, item in enumerate(value)
+    ]
+
+
+def is_url(text: str) -> bool:
+    """Return whether the text is a URL or an ARN, and not a path or a name."""
+    return bool(re.match(_URL, text.strip()))
+
+
+def locate_snapshot(url: str, name: str, known: Sequence[Mapping[str, Any]]) -> tuple[dict[str, Any], str]:
+    """Return the store and the name of the snapshot at a URL. For the URL of a store, the name is ``latest``.
+
+    The store gets its other options, such as credentials, from the most similar of the `known` stores.
+    Raises StoreError.
+    """
+    with _naming(name):
+        place = _parse_url(url.strip())
+    key = "path" if place["type"] == "filesystem" else "prefix"
+    parent, _slash, snapshot = place.get(key, "").rpartition("/")
+    if re.search(r"(?i)\.snap(shot)?(\.gz)?(\.age)?$", snapshot):
+        place[key] = parent
+    else:
+        snapshot = "latest"
+    place.setdefault(key, "")
+    # Credentials never go to another server than the one for which they were set.
+    similar = [
+        store
+        for store in known
+        if store.get("type") == place["type"]
+        and _is_same(store.get("endpoint_url"), place.get("endpoint_url", store.get("endpoint_url")))
+    ]
+    similar.sort(
+        key=lambda store: [not _is_same(store.get(one), place.get(one)) for one in ("bucket", "container", key)]
+    )
+    return parse_store({**(similar[0] if similar else {}), **place}, name), snapshot
+
+
+@contextmanager
+def _naming(name: str) -> Iterator[None]:
+    try:
+        yield
+    except ValueError as error:
+        raise StoreError(f"Cannot use {name}: {error}.") from None
+
+
+def _load(text: str) -> Any:
+    for load in (json.loads, ast.literal_eval):
+        with suppress(ValueError, SyntaxError, TypeError):
+            return load(text)
+    return None
+
+
+def _read_dictionary(value: object) -> dict[str, Any]:
+    if isinstance(value, str):
+        text = value.strip()
+        # Ansible accepts JSON and NAME=VALUE pairs wherever it expects a dictionary.
+        if text.startswith("{"):
+            value = _load(text)
+        elif re.match(r"\w+=", text):
+            words = shlex.shlex(text, posix=True)
+            words.whitespace, words.whitespace_split, words.commenters = ", ", True, ""
+            pairs = [word.partition("=") for word in words]
+            value = {key: item for key, _equals, item in pairs} if all(pair[1] for pair in pairs) else None
+        else:
+            value = {"url": text}
+    if not isinstance(value, Mapping):
+        raise ValueError("it is not a URL, a path or a dictionary")  # noqa: TRY004 - the caller handles one type
+    return dict(value)
+
+
+def _expand(options: dict[str, Any], resolve: Resolve) -> dict[str, Any]:
+    for key in ("url", "bucket", "container", "path"):
+        if isinstance(text := options.get(key), str) and (place := _parse_place(key, text.strip(), resolve)):
+            del options[key]
+            for option, value in place.items():
+                if options.get(option) not in (None, "") and not _is_same(options[option], value):
+                    raise ValueError(f"its {key} and its option {option} set different values for {option}. Remove one")
+                options[option] = value
+    if options.pop("url", None) is not None:
+        raise ValueError(f"its url is not text. {_ADVICE}")
+    if options.get("type") is None and (options.get("path") or options.get("container")):
+        options["type"] = "filesystem" if options.get("path") else "azure"
+    if options.get("type") is None and options.get("bucket"):
+        raise ValueError("it has a bucket but no type. Set type to s3 or gcs, or write s3://BUCKET or gs://BUCKET")
+    if options.get("type") == "azure" and not options.get("endpoint_url"):
+        account = next(filter(None, map(os.environ.get, ACCOUNT_VARIABLES)), None)
+        if not account:
+            raise ValueError(
+                "the storage account is missing. Use https://ACCOUNT.blob.core.windows.net/CONTAINER/PREFIX, or set "
+                f"endpoint_url or the environment variable {ACCOUNT_VARIABLES[0]}"
+            )
+        options["endpoint_url"] = _format_endpoint(account)
+    if resolve and isinstance(options.get("path"), str):
+        options["path"] = resolve(options["path"])
+    return options
+
+
+def _is_same(one: object, other: object) -> bool:
+    return str(one or "").strip("/") == str(other or "").strip("/")
+
+
+def _parse_place(key: str, text: str, resolve: Resolve) -> dict[str, Any]:
+    """Return the options that the value of url, bucket, container or path stands for."""
+    if is_url(text):
+        return _parse_url(text)
+    if key == "url":
+        # BUCKET/PREFIX looks like a relative path. A backup must not go to a local directory by mistake.
+        if not (re.match(r"[/~]|\.\.?(/|$)", text) or (text and resolve and os.path.isdir(resolve(text)))):
+            raise ValueError(f"it is not a URL, and not a directory. {_ADVICE}" if text else "it is empty")
+        return {"type": "filesystem", "path": text}
+    if key == "path" or text.startswith("arn:") or not text:  # The ARN of an access point is a bucket name.
+        return {key: text} if text else {}
+    if text.startswith(("/", "~")):
+        return {"type": "filesystem", "path": text}
+    bucket, _slash, prefix = text.partition("/")
+    if "@" in bucket or "?" in text or (prefix and ":" in bucket and ("@" in prefix or prefix.startswith("/"))):
+        raise ValueError(f"its {key} is not a name or a URL. {_ADVICE}")
+    return {key: bucket, **({"prefix": prefix.strip("/")} if prefix.strip("/") else {})}
+
+
+def _parse_url(url: str) -> dict[str, Any]:
+    address, _mark, query = url.partition("?")
+    matches = ((kind, re.fullmatch(form, address, re.IGNORECASE)) for kind, form in _FORMS)
+    kind, parts = next(((kind, match.groupdict()) for kind, match in matches if match), ("", {}))
+    if not kind:
+        if "@" in address:
+            raise ValueError(f"its URL has a user name or a password. {_USE_OPTIONS}")
+        raise ValueError(f"its URL has an unknown form. {_ADVICE}")
+    # As in the clouds' own tools, the name of an object is percent-encoded only in a web address.
+    decode: Callable[[str], str] = unquote if re.match("(?i)https|file", address) else str
+    found = {
+        "type": kind,
+        "container" if kind == "azure" else "bucket": parts.get("bucket"),
+        "prefix": decode(parts.get("prefix") or "").strip("/"),
+        "path": decode(parts.get("path") or ""),
+        "region": parts.get("region"),
+        "endpoint_url": parts.get("account") and _format_endpoint(parts["account"], parts["cloud"]),
+    }
+    options: dict[str, Any] = {key: value for key, value in found.items() if value}
+    for key, _equals, value in (pair.partition("=") for pair in query.split("&") if pair):
+        if parts.get("console") and not (kind == "s3" and key in ("region", "prefix") and value):
+            continue
+        text = unquote(value.replace("+", " ") if parts.get("console") else value)
+        option, parsed = _parse_parameter(kind, key, text)
+        if not _is_same(options.setdefault(option, parsed), parsed):
+            raise ValueError(f"its URL sets two different values for {option}. Remove one")
+    return options
+
+
+def _parse_parameter(kind: str, key: str, text: str) -> tuple[str, Any]:
+    if kind == "azure" and key in ("account", "account_name"):
+        key, text = "endpoint_url", _format_endpoint(text)
+    specs = {**OPTIONS[kind], **BACKUP_OPTIONS}
+    valid = [one for one, spec in specs.items() if not spec.get("no_log") and spec["type"] != "dict" and one != "type"]
+    if key not in valid:
+        raise ValueError(
+            f"its URL has a secret or an unknown option after the question mark. {_USE_OPTIONS}. A URL may set "
+            f"{', '.join(valid)}"
+        )
+    if key == "endpoint_url" and "@" in text:
+        raise ValueError(f"its endpoint_url has a user name or a password. {_USE_OPTIONS}")
+    if not text:
+        raise ValueError(f"its URL has no value for {key}")
+    if specs[key]["type"] in ("str", "path"):
+        return key, text.strip("/") if key == "prefix" else text
+    value = _load(text.lower())
+    if specs[key]["type"] == "bool" and not isinstance(value, bool):
+        raise ValueError(f"{key} in its URL must be true or false")
+    return key, text if value is None else value
+
+
+def _format_endpoint(account: str, cloud: str = "core.windows.net") -> str:
+    return f"https://{account}.blob.{cloud}".lower()
+
+
 STORES_SPEC: dict[str, dict[str, Any]] = {
     "stores": {
         "type": "list",
         "elements": "dict",
         "required": True,
         "aliases": ["destinations"],
-        "options": {**BACKUP_OPTIONS, **{name: spec for options in OPTIONS.values() for name, spec in options.items()}},
+        "context": {"normalize": parse_stores},
+        "options": {
+            "url": {"type": "str"},
+            **BACKUP_OPTIONS,
+            **{name: spec for options in OPTIONS.values() for name, spec in options.items()},
+        },
     },
 }
 """Options of every module that writes or reads snapshots in stores."""

@@ -38,15 +38,15 @@ argument_specs:
         default: ""
       vault_recovery_snapshot:
         description:
-          - Path to a snapshot, or to a directory of C(*.snap) files, on the controller. A value with a slash is always a path.
+          - Path to a snapshot, or to a directory of C(*.snap) files, on the controller. A value with a slash is a path, unless it is a URL.
+          - The URL of a snapshot or a store, such as V(s3://BUCKET/PREFIX/NAME.snap), uses the credentials in O(vault_recovery_store).
           - If O(vault_recovery_store) is set, the value can be V(latest), V(previous), a snapshot name, or an ISO 8601
             timestamp. A timestamp selects the newest snapshot that was taken at or before it.
         type: str
         default: ""
       vault_recovery_other_stores:
         description: More stores beside O(vault_recovery_store). The recovery uses the newest valid copy in any of them.
-        type: list
-        elements: dict
+        type: raw
         default: []
         no_log: true
       vault_recovery_age_identity:
@@ -56,10 +56,10 @@ argument_specs:
         no_log: true
       vault_recovery_store:
         description:
-          - Snapshot store, in the same format as an entry in the C(stores) option of
+          - Snapshot store as a URL, a path or a dictionary, like an entry in the C(stores) option of
             M(custodes.security_dr.vault_snapshot_fetch). The snapshot is downloaded to O(vault_recovery_directory). If
             a snapshot is invalid, the recovery uses the previous snapshot, and the recovery record lists the rejected snapshot.
-        type: dict
+        type: raw
         default: {}
         no_log: true
       vault_recovery_snapshot_candidates:

@@ -11,9 +11,8 @@ argument_specs:
         choices: [present, absent]
         default: present
       vault_restore_test_stores:
-        description: Snapshot stores, as in the modules. The test reads the newest snapshot, and writes its result beside it.
-        type: list
-        elements: dict
+        description: Snapshot stores (URLs, paths or dictionaries), as in the modules. The test reads the newest snapshot, and writes its result beside it.
+        type: raw
         default: []
       vault_restore_test_node:
         description:

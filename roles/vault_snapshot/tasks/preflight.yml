@@ -39,7 +39,7 @@
       met: "{{ vault_snapshot_name is match('[a-z0-9-]{0,40}$') }}"
       message: vault_snapshot_name can have only lowercase letters, digits and hyphens.
     - name: a destination
-      met: "{{ vault_snapshot_destinations | length > 0 }}"
+      met: "{{ __vault_snapshot_destinations | length > 0 }}"
       message: vault_snapshot_destinations is empty. Add a destination.
     # A later loop would print a URL with its password.
     - name: absolute paths

@@ -7,8 +7,9 @@ __vault_snapshot_suffix: "{{ '-' ~ vault_snapshot_name if vault_snapshot_name el
 __vault_snapshot_unit: custodes-snapshot{{ __vault_snapshot_suffix }}
 __vault_snapshot_config_file: /etc/custodes/{{ 'snapshot' ~ __vault_snapshot_suffix ~ '/' if vault_snapshot_name else '' }}snapshot.json
 __vault_snapshot_credentials_directory: "{{ __vault_snapshot_config_file | dirname }}/credentials"
+__vault_snapshot_destinations: "{{ vault_snapshot_destinations | custodes.security_dr.stores('vault_snapshot_destinations') }}"
 # The roles that share python.yml set this variable to their own stores.
-__vault_snapshot_stores: "{{ __vault_snapshot_other_stores | default(vault_snapshot_destinations) }}"
+__vault_snapshot_stores: "{{ __vault_snapshot_other_stores | default(__vault_snapshot_destinations) }}"
 __vault_snapshot_needs_optional: >-
   {{ __vault_snapshot_stores | map(attribute='type') | intersect(['gcs', 'azure']) | length > 0
   or __vault_snapshot_stores | map('list') | flatten | select('match', 'age_') | list | length > 0 }}
@@ -44,7 +45,7 @@ __vault_snapshot_login_options: >-
 __vault_snapshot_credential_names: >-
   {{ (vault_snapshot_credentials.keys() | list + (['vault-secret-id'] if __vault_snapshot_creates_approle else [])) | sort }}
 __vault_snapshot_directories: >-
-  {{ vault_snapshot_destinations | selectattr('type', 'equalto', 'filesystem') | map(attribute='path') | list }}
+  {{ __vault_snapshot_destinations | selectattr('type', 'equalto', 'filesystem') | map(attribute='path') | list }}
 __vault_snapshot_metrics_file: >-
   {{ (vault_snapshot_metrics_directory ~ '/vault_snapshot' ~ __vault_snapshot_suffix ~ '.prom') if vault_snapshot_metrics_directory | length > 0 else none }}
 # The user prometheus owns /var/lib/prometheus, and could replace a subdirectory with a link that systemd cannot resolve. The service would
@@ -53,7 +54,7 @@ __vault_snapshot_writable_metrics_path: "{{ vault_snapshot_metrics_directory | r
 __vault_snapshot_config:
   name: "{{ vault_snapshot_name }}"
   vault: "{{ (__vault_snapshot_approle_options if __vault_snapshot_creates_approle else {}) | combine(vault_snapshot_vault) }}"
-  destinations: "{{ vault_snapshot_destinations }}"
+  destinations: "{{ __vault_snapshot_destinations }}"
   heartbeat: "{{ vault_snapshot_heartbeat }}"
   state_directory: "{{ vault_snapshot_state_directory }}"
   metrics_file: "{{ __vault_snapshot_metrics_file }}"

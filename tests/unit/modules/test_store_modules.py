@@ -35,7 +35,7 @@ def backup(vault: FakeVault, capsys: Capture, tmp_path: Path, stores: list[dict[
 
 def test_option_spec_matches_the_options_of_all_stores() -> None:
     accepted = set(STORES_SPEC["stores"]["options"])
-    assert accepted - {"type", "required", "retention", "interval_hours"} == {
+    assert accepted - {"url", "type", "required", "retention", "interval_hours"} == {
         name for options in OPTIONS.values() for name in options
     }
     for secret in ("secret_key", "session_token", "proxies"):
@@ -43,6 +43,24 @@ def test_option_spec_matches_the_options_of_all_stores() -> None:
 
 
 class TestBackup:
+    def test_takes_a_single_path_or_a_url(self, backup: Runner, tmp_path: Path) -> None:
+        for name, form in (("c", str), ("d", lambda path: {"url": f"file://{path}"})):
+            result = backup.succeeds(stores=form(tmp_path / name))
+            assert (tmp_path / name / result["snapshot"]["name"]).read_bytes() == VALID_ARCHIVE
+
+    @pytest.mark.parametrize(
+        "store",
+        [
+            "s3://bucket?secret_key=hunter2",
+            {"url": "s3://bucket/a", "prefix": "b", "secret_key": "hunter2"},
+            {"url": "s3://bucket/a", "secret_key": "hunter2", "checksum": "hunter2"},
+        ],
+    )
+    def test_a_refused_url_shows_no_secret(self, backup: Runner, store: Any) -> None:
+        result = backup.fails(stores=store)
+        assert "stores" in result["msg"]
+        assert "hunter2" not in str(result)
+
     def test_stores_a_snapshot_once_per_interval(self, backup: Runner, tmp_path: Path) -> None:
         before, applied, _again, after = backup.check_and_apply_twice(min_interval=3600)
         assert [before["result"], applied["result"], after["result"]] == ["success", "success", "skipped"]
