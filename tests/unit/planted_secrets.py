@@ -90,6 +90,7 @@ def _fill_required(spec: Spec, directory: str) -> dict[str, Any]:
     for name, rule in spec.items():
         if rule.get("required") or name == "url":
             value: Any = ORIGIN if name == "url" else simple[rule.get("elements") or rule.get("type", "str")]
+            value = simple["path"] if name == "url" and "bucket" in spec else value
             value = _fill_required(rule["options"], directory) if rule.get("options") else value
             value = rule["choices"][0] if rule.get("choices") else value
             options[name] = [value] if rule.get("type") == "list" else value

@@ -45,7 +45,7 @@ def test_option_spec_matches_the_options_of_all_stores() -> None:
 class TestBackup:
     def test_takes_a_single_path_or_a_url(self, backup: Runner, tmp_path: Path) -> None:
         for name, form in (("c", str), ("d", lambda path: {"url": f"file://{path}"})):
-            result = backup.succeeds(stores=form(tmp_path / name))
+            result = backup(stores=form(tmp_path / name))
             assert (tmp_path / name / result["snapshot"]["name"]).read_bytes() == VALID_ARCHIVE
 
     @pytest.mark.parametrize(

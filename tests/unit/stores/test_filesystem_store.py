@@ -201,7 +201,7 @@ def test_opens_a_store_from_its_options() -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"path": "/backup"}, "type must be one of"),
+        ({"prefix": "backup"}, "type must be one of"),
         ({"type": "ftp", "path": "/backup"}, "not 'ftp'"),
         ({"type": "filesystem"}, "is missing path"),
         ({"type": "filesystem", "path": ""}, "is missing path"),
