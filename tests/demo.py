@@ -73,6 +73,7 @@ def start(lab: Lab, progress: Progress) -> tuple[VaultCluster, Seed]:
     with progress.task("Enable the audit log, write secrets and logins, and connect a database"):
         enable_audit(cluster, cluster.directory)
         seeded = seed(cluster, lab)
+        cluster.client().secrets.kv.v2.create_or_update_secret("custodes-canary/read", {"value": "any"})
     if not seeded.dynamic_canaries:
         progress.note(f"This {cluster.server} has no database engine: the demo leaves out database credentials.")
     return cluster, seeded
@@ -155,8 +156,7 @@ def change_cluster(lab: Lab, cluster: VaultCluster, token: dict[str, str]) -> No
     client = cluster.client()
     client.secrets.kv.v2.create_or_update_secret("app/api", {"token": "rotated"})
     client.auth.token.revoke_accessor(token["accessor"])
-    client.secrets.kv.v2.create_or_update_secret("custodes-canary/read", {"value": "any"})
-    run_canary(cluster, cluster.root_token, lab.directory)
+    run_canary(cluster, cluster.root_token, lab.directory, write_path="secret/custodes-canary/write/demo")
 
 
 def review_window(lab: Lab, progress: Progress, cluster: VaultCluster, vault: dict[str, str], token: str) -> list[str]:
@@ -175,7 +175,11 @@ def review_window(lab: Lab, progress: Progress, cluster: VaultCluster, vault: di
     if statuses != [200, 403]:
         raise LabError(f"The revoked token got {statuses} before and after the repair, not 200 and 403.")
     shutil.copy(directory / "lost-window.html", OUTPUT)
-    return summarize(json.loads((directory / "lost-window.json").read_text()))
+    record = json.loads((directory / "lost-window.json").read_text())
+    paths = sorted(one["path"] for group in record["changes"] for one in group["paths"])
+    if paths != ["auth/token/revoke-accessor", "secret/app/api"] or len(record["withdrawals"]) != 1:
+        raise LabError(f"The review lists more or less than the demo has changed: {paths}, {record['withdrawals']}")
+    return summarize(record)
 
 
 def summary(record: dict[str, Any], proofs: list[str]) -> list[str]:

@@ -51,7 +51,7 @@ options:
         choices: [audit_file, file, loki, opensearch, elasticsearch]
         required: true
       url:
-        description: Base URL. For files, a directory or a glob pattern. Files can be compressed with gzip, bzip2 or xz.
+        description: Base URL. For files, a directory or a glob pattern. Files can be gzip, bzip2, xz, tar or ZIP.
         type: str
         required: true
       query:

@@ -109,7 +109,10 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
     workload.start()
     try:
         afternoon.change_data()
-        assert not run_canary(origin.cluster, origin.root_token, directory)["problem"]
+        path = "secret/custodes-canary/write/host"
+        assert not run_canary(origin.cluster, origin.root_token, directory, write_path=path)["problem"]
+        imitation = {"data": {"custodes-canary": "1"}, "options": {"cas": 1}}
+        afternoon.change("secret written", path.replace("/", "/data/", 1), "POST", afternoon.intruder, **imitation)
         afternoon.withdraw_access()
     finally:
         stop.set()
@@ -155,6 +158,16 @@ def test_the_review_names_every_change_and_invents_none(incident: Incident) -> N
     commands = [one["command"].partition(" ")[2] for group in record["changes"] for one in group["paths"]]
     assert "delete sys/policies/acl/old" in commands
     assert "delete secret/metadata/recreated" not in commands
+
+
+def test_a_journal_from_windows_gives_the_same_review(incident: Incident) -> None:
+    fields = {"__CURSOR": "s=1", "_SYSTEMD_UNIT": "vault.service"}
+    text = "".join(json.dumps({**fields, "MESSAGE": line}, indent=1) + "\r\n" for line in incident.lines * 2)
+    clean = incident.review(source := incident.write("form", incident.lines))
+    Path(source["url"]).write_text(text, encoding="utf-16")
+    record = incident.review(source)
+    for name in ("sources", "changes", "withdrawals", "limits"):
+        assert record[name] == clean[name]
 
 
 def test_without_a_source_nothing_is_known(incident: Incident) -> None:

@@ -118,7 +118,9 @@ class Afternoon:
         token = self.send("auth/approle/login", role_id=self.backup.role_id, secret_id=self.backup.secret_id)
         self.send("secret/data/app/api", data={"value": VALUE})
         directory.mkdir(mode=0o700)
-        return take_snapshot(VaultClient(self.connection, token["client_token"]), directory, 60).path
+        path = take_snapshot(VaultClient(self.connection, token["client_token"]), directory, 60).path
+        self.send("auth/token/revoke-self", "POST", token["client_token"])
+        return path
 
     def change_data(self) -> None:
         """Change secrets, policies, mounts and keys. Send requests that change nothing, too."""

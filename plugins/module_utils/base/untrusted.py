@@ -125,11 +125,16 @@ def load_object_at(text: str, start: int) -> dict[str, Any] | None:
 
     This is several times faster than `load_json`, and checks nothing. Read only single fields, each by its type.
     """
+    return found[0] if (found := read_object_at(text, start)) else None
+
+
+def read_object_at(text: str, start: int) -> tuple[dict[str, Any], int] | None:
+    """Return the result of `load_object_at` and the index after the object, or None."""
     try:
-        value = _DECODER.raw_decode(text, start)[0]
+        value, end = _DECODER.raw_decode(text, start)
     except (ValueError, RecursionError):
         return None
-    return value if isinstance(value, dict) else None
+    return (value, end) if isinstance(value, dict) else None
 
 
 def check_value_count(data: bytes | str) -> None:

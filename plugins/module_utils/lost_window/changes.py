@@ -23,6 +23,7 @@ from . import kinds
 from .cluster import REFUSED
 from .entries import get_object
 from .events import Event
+from .routine import Routine
 from .scan import Scan
 from .spool import Change, is_confirmed
 
@@ -81,6 +82,7 @@ class Timeline:
     Attributes:
         before, after: events before the first time are in the snapshot, and those after the second time are not.
         backups: the requests that may have taken the snapshot.
+        routine: recognizes the backup's logout and the canary's write.
         foreign: the number of changes that belong to another cluster.
     """
 
@@ -109,6 +111,7 @@ class Timeline:
         # The backup's own entries have the nodes' clock. The time in the manifest is from another host.
         self.before = min((one.requested_at or 0 for one in self.backups), default=start - overlap)
         self.after = max((one.event.time for one in self.backups), default=start + overlap)
+        self.routine = Routine(scan, self.backups)
 
     def is_own(self, event: Event) -> bool:
         """Return False if the event is from another cluster, which has the same mount with another accessor."""
@@ -123,10 +126,12 @@ class Timeline:
         return event.mount if is_same else self._paths.get(event.mount_accessor, "")
 
     def judge(self, change: Change) -> Optional[str]:
-        """Return LOST, MAYBE or OUTCOME_UNKNOWN. None if the snapshot has the change, or it is not this cluster's."""
+        """Return LOST, MAYBE or OUTCOME_UNKNOWN. None if the change is in the snapshot, routine or foreign."""
         event = change.event
         if not self.is_own(event):
             self.foreign += 1
+            return None
+        if self.routine.includes(change):
             return None
         is_lost = self._compare_version(change) if event.version and self.locate(event) else None
         if is_lost is False or (event.time < self.before and not (is_lost and event.kind != kinds.SECRET_WRITTEN)):

@@ -9,11 +9,12 @@ import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
+from ..vault.audit import CANARY
 from . import kinds
 from .cluster import RestoredCluster
 from .entries import Entry, get_digest, get_object, get_text
 
-BY_VALUE, ORPHANING, RENAMED, BY_NAME = "by value", "orphaning", "renamed", "by name"
+BY_VALUE, ORPHANING, RENAMED, BY_NAME, LIKE_CANARY = "by value", "orphaning", "renamed", "by name", "like canary"
 """Values of `Event.mode`."""
 
 _MAY_CHANGE = re.compile(r"creds/|snapshot$|callback$")
@@ -30,6 +31,7 @@ class Event(NamedTuple):
         subject: the digest of the accessor, serial number or entity that the request concerns, or a lease ID.
         mode: BY_VALUE if the subject is the digest of a token or a secret ID instead of its accessor.
             BY_NAME if it is the digest of an existing entity's name, which the client can spell in any case.
+            LIKE_CANARY if a write has the path and the fields of the canary's. The subject is then the client's token.
         version: the version of a KV secret or a transit key, or 0.
     """
 
@@ -59,18 +61,12 @@ def to_event(entry: Entry, cluster: RestoredCluster) -> Optional[Event]:
     # Most entries are plain reads.
     if request.get("operation") in ("list", "read") and not (lease or _MAY_CHANGE.search(str(request.get("path")))):
         return None
-    operation, path = get_text(request, "operation"), get_text(request, "path")
-    namespace = get_text(get_object(request, "namespace"), "path")
-    accessor, mount = get_text(request, "mount_accessor"), get_text(request, "mount_point")
-    if not path.startswith(mount or "/"):
-        path = namespace + path
-    # Old versions log no mount.
-    mount = mount if mount and path.startswith(mount) else cluster.find_mount(path)
+    operation, accessor = get_text(request, "operation"), get_text(request, "mount_accessor")
+    namespace, mount, path = _split_path(request, cluster)
     known = cluster.mounts.get(mount)
     is_same = known and accessor in ("", known.accessor)
     mount_type = (known.type if known and is_same else get_text(request, "mount_type")).removeprefix("ns_")
-    path, is_auth = path[len(mount) :], mount.startswith(f"{namespace}auth/")
-    kind = kinds.classify(mount_type, operation, path, is_auth=is_auth)
+    kind = kinds.classify(mount_type, operation, path, is_auth=mount.startswith(f"{namespace}auth/"))
     if lease and kind in (None, "other write") and mount_type not in ("kv", "kv1", "system"):
         kind = kinds.LEASE_CREATED
     if kind is None:
@@ -80,6 +76,8 @@ def to_event(entry: Entry, cluster: RestoredCluster) -> Optional[Event]:
         states = {True: kinds.ENTITY_DISABLED, False: kinds.ENTITY_ENABLED, None: kinds.ENTITY_SWITCHED}
         kind = states[cluster.read_flag(sent, "disabled")]
     subject, mode = (lease, "") if kind == kinds.LEASE_CREATED else _read_subject(kind, path, entry)
+    if CANARY in (mount + path).split("/") and _has_canary_fields(kind, sent):
+        subject, mode = get_digest(request, "client_token"), LIKE_CANARY
     version = _read_version(data) if mount_type in ("kv", "transit") else 0
     no_change = entry.has_failed or (entry.is_response and _had_no_effect(kind, response))
     auth = issued if kind == kinds.LOGIN and issued else entry.auth
@@ -90,6 +88,36 @@ def to_event(entry: Entry, cluster: RestoredCluster) -> Optional[Event]:
         get_text(auth, "display_name"), get_text(auth, "entity_id"), role, get_text(request, "remote_address"),
         subject, mode, version,
     )  # fmt: skip
+
+
+def to_canary_read(entry: Entry, cluster: RestoredCluster) -> Event:
+    """Return the event for a response to the canary's read. Its subject is the client's token."""
+    namespace, mount, path = _split_path(entry.request, cluster)
+    return Event(
+        id=entry.id, time=entry.time, is_response=True, no_change=False, kind=kinds.CANARY_READ, operation="read",
+        namespace=namespace, mount=mount, path=path, mount_accessor="", actor="", entity="", role="", address="",
+        subject=get_digest(entry.request, "client_token"), mode="", version=0,
+    )  # fmt: skip
+
+
+def _split_path(request: Mapping[str, Any], cluster: RestoredCluster) -> tuple[str, str, str]:
+    """Return the namespace, the mount, and the path below the mount."""
+    path, mount = get_text(request, "path"), get_text(request, "mount_point")
+    namespace = get_text(get_object(request, "namespace"), "path")
+    if not path.startswith(mount or "/"):
+        path = namespace + path
+    # Old versions log no mount.
+    mount = mount if mount and path.startswith(mount) else cluster.find_mount(path)
+    return namespace, mount, path[len(mount) :]
+
+
+def _has_canary_fields(kind: str, sent: Mapping[str, Any]) -> bool:
+    """Return whether a request has exactly the fields that the canary writes. The log has their names in clear text."""
+    if kind == kinds.METADATA_WRITTEN:
+        is_marked = set(get_object(sent, "custom_metadata")) == {"owner"}
+        return is_marked and set(sent) == {"max_versions", "custom_metadata"}
+    values = get_object(sent, "data") if set(sent) == {"data", "options"} else sent
+    return kind == kinds.SECRET_WRITTEN and set(values) == {CANARY}
 
 
 def _had_no_effect(kind: str, response: Mapping[str, Any]) -> bool:
@@ -133,6 +161,7 @@ def _read_subject(kind: str, path: str, entry: Entry) -> tuple[str, str]:
         kinds.SECRET_ID_CREATED: (data, "secret_id_accessor"),
         kinds.CERTIFICATE_REVOKED: (sent, "serial_number" if sent.get("serial_number") else "certificate"),
         kinds.CERTIFICATE_ISSUED: (data, "serial_number"),
+        kinds.SNAPSHOT: (request, "client_token_accessor"),
         kinds.LOGIN: (get_object(response, "auth"), "accessor"),
         kinds.TOKEN_CREATED: (get_object(response, "auth"), "accessor"),
     }

@@ -17,6 +17,7 @@ ENTITY_DISABLED, ENTITY_ENABLED, ENTITY_SWITCHED = "entity disabled", "entity en
 ENTITY_WRITTEN, ENTITY_DELETED = "entity written", "entity deleted"
 MOUNT_ENABLED, MOUNT_MOVED, AUDIT_CHANGED = "mount enabled", "mount moved", "audit device changed"
 PREFIX_REVOKED, SNAPSHOT = "leases revoked by prefix", "snapshot taken"
+METADATA_WRITTEN, CANARY_READ = "secret metadata written", "read by the canary"
 
 _UNDECRYPTABLE = (
     "DATA LOSS: data that was encrypted with this key version CANNOT BE DECRYPTED. Do not rotate the key, because that "
@@ -44,7 +45,7 @@ ADVICE = {
     **dict.fromkeys(("policy written", "auth role written"), f"Withdrawn access may be granted again. {_REPEAT}"),
     **dict.fromkeys((AUDIT_CHANGED, MOUNT_ENABLED, "mount tuned", MOUNT_MOVED, "namespace written"), _REPEAT),
     SECRET_WRITTEN: "The secret has its old value, or is missing. Ask the owner to write it again.",
-    **dict.fromkeys(("secret undeleted", "secret metadata written", ENTITY_ENABLED, ENTITY_WRITTEN), _REPEAT),
+    **dict.fromkeys(("secret undeleted", METADATA_WRITTEN, ENTITY_ENABLED, ENTITY_WRITTEN), _REPEAT),
     "identity written": f"A member that was removed from a group is a member again. {_REPEAT}",
     LEASE_CREATED: "Vault will never revoke these accounts. Remove those that still exist in the external system.",
     CERTIFICATE_ISSUED: "The certificates stay valid, but the CA cannot revoke them by serial number.",
@@ -72,7 +73,7 @@ _RULES: dict[str, list[tuple[str, Optional[str]]]] = {
         (f"{_DELETE}data/.+|{_WRITE}delete/.+", "secret deleted"),
         (f"{_DELETE}metadata/.+|{_WRITE}destroy/.+", "secret destroyed"),
         (_WRITE + "undelete/.+", "secret undeleted"),
-        (_WRITE + "metadata/.+", "secret metadata written"),
+        (_WRITE + "metadata/.+", METADATA_WRITTEN),
         (_WRITE + "config", "mount tuned"),
         (_WRITE + ".+", SECRET_WRITTEN),
         (_DELETE + ".+", "secret deleted"),

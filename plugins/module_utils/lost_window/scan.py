@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
@@ -14,9 +15,21 @@ from ..base.times import format_exact_time
 from ..vault.audit import CANARY, MARKER_FIELD
 from . import kinds
 from .cluster import RestoredCluster
-from .entries import HMAC, CutLineError, Entry, get_digest, get_object, get_text, is_raw, list_pairs, parse_entry
-from .events import Event, to_event
-from .sources import AUDIT_FILE, DAY, Record, Source
+from .entries import (
+    HMAC,
+    Entry,
+    Record,
+    Unread,
+    find_entries,
+    get_digest,
+    get_object,
+    get_text,
+    is_docker_record,
+    is_raw,
+    list_pairs,
+)
+from .events import Event, to_canary_read, to_event
+from .sources import AUDIT_FILE, DAY, Source
 from .spool import NODE_FILE, Spool
 
 UNKNOWN_DEVICE = "unknown"
@@ -25,6 +38,11 @@ MAX_GAPS = 50
 WORDS_PER_QUERY = 20
 
 _VAULT_UNIT = re.compile(r"(vault|openbao|bao)\.service")
+_UNREAD = {
+    Unread.OMITTED: "Records whose message journalctl has left out: {}. Export the journal again with --all.",
+    Unread.UNKNOWN_FORMAT: "Records with an entry in an unknown format: {}. Export the original lines.",
+    Unread.CONTINUED: "Lines with an incomplete entry before a complete one: {}. Each may hide a change.",
+}
 
 
 class Window(NamedTuple):
@@ -62,7 +80,8 @@ class Coverage:
     """What one source has delivered.
 
     Attributes:
-        entries: the number of entries in the window and in the overlap, with duplicates and without read requests.
+        entries: the number of entries in the window and in the overlap, without duplicates and read requests.
+        unread: the number of lines that may hide an entry, by the reason.
         minutes: the minutes in which the canary had a response.
         devices: the audit devices whose HMAC of the marker the source contains, or UNKNOWN_DEVICE.
         is_raw: the source contains tokens in clear text.
@@ -70,13 +89,18 @@ class Coverage:
 
     source: Source
     entries: int = 0
-    cut_lines: int = 0
     filtered: int = 0
     last_time: float = 0
     is_raw: bool = False
+    unread: Counter[Unread] = field(default_factory=Counter)
     minutes: set[int] = field(default_factory=set)
     devices: set[str] = field(default_factory=set)
     problems: dict[str, None] = field(default_factory=dict)
+
+    @property
+    def cut_lines(self) -> int:
+        """The number of lines that may hide an entry, and have given none."""
+        return sum(self.unread.values()) - self.unread[Unread.CONTINUED]
 
     def note(self, problem: str) -> None:
         """Remember a part that cannot be read."""
@@ -85,6 +109,7 @@ class Coverage:
 
     def describe(self, window: Window) -> dict[str, Any]:
         """Return the source's part of the record."""
+        unread = [text.format(self.unread[reason]) for reason, text in _UNREAD.items() if self.unread[reason]]
         return {
             "name": self.source.backend.name,
             "type": self.source.backend.type,
@@ -93,7 +118,7 @@ class Coverage:
             "last_entry_at": format_exact_time(self.last_time) if self.last_time else None,
             "devices": sorted(self.devices),
             "log_raw": self.is_raw,
-            "problems": list(self.problems),
+            "problems": [*unread, *self.problems],
             **describe_coverage(window, self.minutes),
         }
 
@@ -129,12 +154,13 @@ class Scan:
         for entry, witnesses in self._parse(len(self.coverage) - 1, records):
             if not start <= entry.time <= end:
                 continue
-            coverage.entries += 1
+            self.spool.add_entry(hash((entry.id, entry.time, entry.is_response)))
             coverage.last_time = max(coverage.last_time, entry.time)
-            self._identify(entry, coverage)
+            self._identify(entry, coverage, witnesses)
             event = to_event(entry, self.cluster)
             if event and (event.kind != kinds.KEY_USED or _is_new_version(event, key_versions)):
                 self.spool.add_event(event, witnesses)
+        coverage.entries = self.spool.count_entries()
         if coverage.filtered and not coverage.entries:
             coverage.note(f"The option match has excluded all {coverage.filtered} entries.")
         self.report(f"{source.backend.name} has {coverage.entries} entries.")
@@ -163,23 +189,20 @@ class Scan:
         for count, record in enumerate(records, 1):
             if count % PROGRESS_LINES == 0:
                 self.report(f"Read {count} lines of {source.backend.name}.")
-            try:
-                entry = parse_entry(record)
-            except CutLineError:
-                coverage.cut_lines += 1
-                continue
-            if entry is None:
-                continue
-            if source.match and not source.accepts(entry):
-                coverage.filtered += 1
-                continue
-            witnesses = bit | NODE_FILE if source.backend.type == AUDIT_FILE and not entry.envelope else bit
-            witnesses = 0 if entry.envelope and _is_foreign_journal_line(entry.envelope) else witnesses
-            for secret, accessor in list_pairs(entry):
-                self.spool.add_pair(secret, accessor, witnesses)
-            yield entry, witnesses
+            for entry in find_entries(record):
+                if isinstance(entry, Unread):
+                    coverage.unread[entry] += 1
+                    continue
+                if source.match and not source.accepts(entry):
+                    coverage.filtered += 1
+                    continue
+                witnesses = bit | NODE_FILE if source.backend.type == AUDIT_FILE and _is_unshipped(entry) else bit
+                witnesses = 0 if entry.envelope and _is_foreign_journal_line(entry.envelope) else witnesses
+                for secret, accessor in list_pairs(entry):
+                    self.spool.add_pair(secret, accessor, witnesses)
+                yield entry, witnesses
 
-    def _identify(self, entry: Entry, coverage: Coverage) -> None:
+    def _identify(self, entry: Entry, coverage: Coverage, witnesses: int) -> None:
         request = entry.request
         coverage.is_raw = coverage.is_raw or is_raw(entry)
         path = request.get("path")
@@ -192,10 +215,16 @@ class Scan:
         is_canary = mount.type in ("kv", "kv1") and request.get("operation") == "read" and CANARY in path.split("/")
         if is_canary and (marker := get_digest(sent, MARKER_FIELD)):
             coverage.minutes.add(int(entry.time // 60))
+            self.spool.add_event(to_canary_read(entry, self.cluster), witnesses)
             coverage.devices.add(self.cluster.markers.get(marker, UNKNOWN_DEVICE))
         # The backup hashes the marker too.
         elif device := self.cluster.markers.get(get_digest(sent, "input")):
             coverage.devices.add(device)
+
+
+def _is_unshipped(entry: Entry) -> bool:
+    """Return whether an entry is as Vault, the node's journal or Docker has stored it."""
+    return not entry.envelope or "__CURSOR" in entry.envelope or is_docker_record(entry.envelope)
 
 
 def _is_foreign_journal_line(record: Mapping[str, Any]) -> bool:

@@ -8,52 +8,33 @@ Sources: the HTTP API documentation of Loki (query_range), OpenSearch and Elasti
 
 from __future__ import annotations
 
-import bz2
-import glob
-import gzip
-import lzma
-import os
-import re
-import zlib
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
 from functools import reduce
-from typing import IO, Any, NamedTuple, Union
+from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode
 
 from ..base.errors import LogsError, ResponseTooLargeError
-from ..base.input_files import open_input
 from ..base.untrusted import DataError, check_types
 from ..logs.backends import Backend, call_api, validate_backend
 from ..logs.search_queries import MESSAGE_FIELDS
-from .entries import Entry, clean_text, get_object
+from .entries import Entry, Record, get_object
+from .log_files import Report, read_files
 
 AUDIT_FILE = "audit_file"
 FILE_TYPES = (AUDIT_FILE, "file")
 TYPES = (*FILE_TYPES, "loki", "opensearch", "elasticsearch")
 MAX_SOURCES = 32
-MAX_LINE = 4 * 2**20
 PAGE = 2000
 """Lines per request. A page that exceeds the size limit of a response is requested again in smaller parts."""
 DAY = 86_400
 
-Record = Union[str, Mapping[str, Any]]
-Report = Callable[[str], None]
-
-_DECOMPRESSORS: Mapping[bytes, Callable[[IO[bytes]], Any]] = {
-    b"\x1f\x8b": lambda file: gzip.GzipFile(fileobj=file),
-    b"BZh": bz2.BZ2File,
-    b"\xfd7zXZ": lzma.LZMAFile,
-}
-_UNSUPPORTED = (b"\x28\xb5\x2f\xfd", b"\x04\x22\x4d\x18", b"PK\x03\x04")
-"""The magic numbers of Zstandard, LZ4 and ZIP."""
 _PARSED_FIELDS = (
     *(f"request.{name}" for name in ("id", "client_token", "data.token", "data.secret_id")),
     *("response.auth.client_token", "response.data.secret_id"),
 )
 """Fields to search if the shipper has parsed the entries."""
-_PATH = re.compile(rb'"path":"(?!hmac-)([^"]{1,200})')
 _STREAMS = {"data": {"result": [{"values": [list]}]}}
 _HITS = {"hits": {"hits": [{"_source": dict}]}, "_shards": {"total": int, "successful": int}, "_scroll_id": str}
 
@@ -87,7 +68,7 @@ class Source(NamedTuple):
             words: if set, a backend returns only the lines with one of these hexadecimal words.
         """
         if self.is_file:
-            yield from _read_files(self.backend.url, report)
+            yield from read_files(self.backend.url, report)
             return
         read = _read_loki if self.backend.type == "loki" else _read_search
         try:
@@ -127,39 +108,6 @@ def build_sources(options: Sequence[Mapping[str, Any]]) -> list[Source]:
     if min(len(names), len(places), MAX_SOURCES) < len(sources):
         raise LogsError(f"Each source needs its own name and its own url. The maximum is {MAX_SOURCES} sources.")
     return sources
-
-
-def _read_files(pattern: str, report: Report) -> Iterator[str]:
-    pattern = os.path.expanduser(pattern)
-    pattern = os.path.join(glob.escape(pattern), "**") if os.path.isdir(pattern) else pattern
-    files = sorted(path for path in glob.glob(pattern, recursive=True) if not os.path.isdir(path))
-    if not files:
-        report(f"No file matches {pattern}. The files must be on the host that runs the review.")
-    for path in files:
-        try:
-            with os.fdopen(open_input(path), "rb") as file:
-                start = file.read(8)
-                file.seek(0)
-                if start.startswith(_UNSUPPORTED):
-                    report(f"Cannot read {path}: only gzip, bzip2 and xz are supported. Decompress the file.")
-                    continue
-                reader = next((one(file) for magic, one in _DECOMPRESSORS.items() if start.startswith(magic)), file)
-                while line := reader.readline(MAX_LINE):
-                    if len(line) < MAX_LINE:
-                        yield line.decode(errors="replace")
-                    elif paths := _skip_line(line, reader):
-                        report(f"A CHANGE MAY BE HIDDEN in a line of more than 4 MiB in {path}. It names {paths}.")
-        except (OSError, EOFError, zlib.error, lzma.LZMAError) as error:
-            report(f"Cannot read {path} to its end: {getattr(error, 'strerror', None) or error}.")
-
-
-def _skip_line(part: bytes, file: IO[bytes]) -> str:
-    """Read the rest of a long line, and return the request paths in it. A client can pad its request to any size."""
-    paths: set[str] = set()
-    while part:
-        paths.update(clean_text(path.decode(errors="replace")) for path in _PATH.findall(part)[: 5 - len(paths)])
-        part = b"" if part.endswith(b"\n") else file.readline(MAX_LINE)
-    return ", ".join(sorted(paths))
 
 
 def _read_loki(backend: Backend, start: float, end: float, _report: Report, words: Sequence[str]) -> Iterator[str]:

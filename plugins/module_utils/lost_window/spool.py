@@ -89,9 +89,11 @@ class Spool:
             PRAGMA journal_mode = OFF; PRAGMA temp_store = FILE; PRAGMA cache_size = -8000;
             CREATE TABLE events ({_COLUMNS}, witnesses);
             CREATE TABLE pairs (secret, accessor, witnesses, PRIMARY KEY (secret, accessor, witnesses)) WITHOUT ROWID;
+            CREATE TABLE entries (hash);
             CREATE TABLE sorted (first, second, value);
         """)
         self._events: list[tuple[Any, ...]] = []
+        self._entries: list[tuple[int]] = []
         self._recent: set[tuple[str, str, int]] = set()
 
     def close(self) -> None:
@@ -107,11 +109,26 @@ class Spool:
     def _flush(self) -> None:
         self._database.executemany(f"INSERT INTO events VALUES ({'?, ' * len(Event._fields)}?)", self._events)  # noqa: S608
         self._events.clear()
+        self._database.executemany("INSERT INTO entries VALUES (?)", self._entries)
+        self._entries.clear()
+
+    def add_entry(self, key: int) -> None:
+        """Store the hash of an entry for `count_entries`."""
+        self._entries.append((key,))
+        if len(self._entries) >= _BATCH:
+            self._flush()
+
+    def count_entries(self) -> int:
+        """Return the number of different entries since the last call."""
+        self._flush()
+        (count,) = self._database.execute("SELECT COUNT(*) FROM (SELECT 1 FROM entries GROUP BY hash)").fetchone()
+        self._database.execute("DELETE FROM entries")
+        return int(count)
 
     def finish(self) -> None:
         """Prepare the events for queries."""
         self._flush()
-        self._database.execute("CREATE INDEX subjects ON events (subject) WHERE subject != ''")
+        self._database.execute("CREATE INDEX subjects ON events (subject, time) WHERE subject != ''")
 
     def add_pair(self, secret: str, accessor: str, witnesses: int) -> None:
         """Store the digests of a token or a secret ID, and of its accessor."""
@@ -137,10 +154,25 @@ class Spool:
             unite(mask for kind, mask in self._database.execute(query, [subject, after]) if kind in kinds)
         )
 
-    def list_changes(self, kinds: Sequence[str]) -> Iterator[Change]:
-        """Yield the changes of these kinds, once each, in no useful order. Failed requests are left out."""
-        query = f"SELECT * FROM events WHERE kind IN ({', '.join('?' * len(kinds))}) ORDER BY id, kind, mount, path"  # noqa: S608
-        for _key, rows in groupby(self._database.execute(query, kinds), lambda row: (row[0], row[4], row[7], row[8])):
+    def find_responses(self, subject: str, kind: str, end: float, seconds: float) -> list[tuple[Event, int]]:
+        """Return successful responses with a subject in the seconds before a time, each with its witnesses."""
+        query = (
+            "SELECT DISTINCT * FROM events WHERE subject = ? AND subject != '' AND time BETWEEN ? AND ? AND kind = ? "
+            "AND is_response AND NOT no_change LIMIT ?"
+        )
+        rows = self._database.execute(query, [subject, end - seconds, end, kind, _BATCH])
+        return [(Event._make(row[:-1]), row[-1]) for row in rows]
+
+    def list_changes(self, kinds: Sequence[str], mode: str = "%") -> Iterator[Change]:
+        """Yield the changes of these kinds, once each, in no useful order. Failed requests are left out.
+
+        Args:
+            mode: if set, only the events with this `Event.mode` count.
+        """
+        marks = ", ".join("?" * len(kinds))
+        query = f"SELECT * FROM events WHERE kind IN ({marks}) AND mode LIKE ? ORDER BY id, kind, mount, path"  # noqa: S608
+        selected = self._database.execute(query, [*kinds, mode])
+        for _key, rows in groupby(selected, lambda row: (row[0], row[4], row[7], row[8])):
             found: dict[Event, int] = {}
             counts: dict[int, int] = {}
             for row in rows:

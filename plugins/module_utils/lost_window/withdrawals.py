@@ -103,7 +103,7 @@ class Withdrawals:
 
     def _list_changes(self, names: Sequence[str]) -> Iterator[Change]:
         for change in self._scan.spool.list_changes(names):
-            if mount := self._timeline.locate(change.event):
+            if (mount := self._timeline.locate(change.event)) and not self._timeline.routine.includes(change):
                 yield change._replace(copies=[(event._replace(mount=mount), mask) for event, mask in change.copies])
 
     def _list_unjoined(self) -> Iterator[str]:

@@ -122,7 +122,7 @@ def test_kinds(mount_type: str, request_line: str, kind: str | None) -> None:
 def test_a_damaged_file_is_reported_and_the_others_are_read(tmp_path: Path) -> None:
     (tmp_path / "a.gz").write_bytes(gzip.compress(b"first\n" + bytes(range(11, 256)) * 400)[:-20])
     (tmp_path / "b.zst").write_bytes(b"\x28\xb5\x2f\xfd")
-    (tmp_path / "c").write_text(f'{{"data":"{"x" * sources.MAX_LINE}","path":"kv/padded"}}\nlast\n')
+    (tmp_path / "c").write_text(f'{{"data":"{"x" * 4 * 2**20}","path":"kv/padded"}}\nlast\n')
     problems: list[str] = []
     source = sources.build_sources([{"name": "a", "type": "audit_file", "url": str(tmp_path)}])[0]
     assert list(source.read(0, 0, problems.append)) == ["first\n", "last\n"]
