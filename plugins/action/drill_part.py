@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.plugins.action import ActionBase
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_DAYS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
@@ -39,7 +40,7 @@ SPEC: dict[str, dict[str, Any]] = {
             "findings": {"type": "list", "elements": "str", "default": []},
             "failure_reason": {"type": "str"},
             "owner": {"type": "str"},
-            "due_days": {"type": "int"},
+            "due_days": {"type": WHOLE_DAYS},
         },
     },
     "failed_task": {"type": "dict"},

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.plugins.action import ActionBase
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, hide_url
@@ -33,8 +34,8 @@ SPEC: dict[str, dict[str, Any]] = {
     "step": {"type": "str"},
     "detail": {"type": "dict", "default": {}},
     "facts": {"type": "dict", "default": {}},
-    "objective": {"type": "float", "default": 900.0},
-    "rpo_objective": {"type": "float"},
+    "objective": {"type": SECONDS, "default": 900.0},
+    "rpo_objective": {"type": SECONDS},
     "problem": {"type": "str", "default": ""},
     "failed_task": {"type": "str", "default": ""},
     "logs": {"type": "list", "elements": "dict", "default": []},

@@ -20,6 +20,7 @@ from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
@@ -45,7 +46,8 @@ SPEC: dict[str, dict[str, Any]] = {
     "answers": {"type": "list", "elements": "dict", "default": []},
 }
 _TYPES: dict[str, dict[str, Any]] = {
-    **{name: {"type": name} for name in ("str", "bool", "int", "float")},
+    **{name: {"type": name} for name in ("str", "bool", "int")},
+    "float": {"type": SECONDS},
     "list[str]": {"type": "list", "elements": "str"},
     "list[dict[str, Any]]": {"type": "list", "elements": "dict"},
     "dict[str, Any]": {"type": "dict"},
@@ -104,6 +106,13 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
     """Return the settings from the role's variables and the inventory. Raises RecoveryError."""
     refuse_strings(options)
     options = {**options, **_read_stores(options)}
+    for name, spec in _OPTIONS.items():
+        if spec["type"] is SECONDS and options.get(name) is not None:
+            try:
+                SECONDS(options[name])
+            except ValueError as error:
+                variable = f"vault_{name}" if name.startswith("quorum_") else f"vault_recovery_{name}"
+                raise RecoveryError(f"Cannot use {variable}: {error}. Nothing was changed.") from None
     result = ArgumentSpecValidator(_OPTIONS).validate(
         {name: value for name, value in options.items() if value not in (None, {})}
     )

@@ -26,6 +26,7 @@ options:
   timeout:
     description:
       - Request timeout in seconds.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 10.0
 """

@@ -40,12 +40,14 @@ options:
   timeout:
     description:
       - Read timeout in seconds.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 30.0
   connect_timeout:
     description:
       - Connection timeout in seconds.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 5.0
   retries:
     description:

@@ -83,6 +83,7 @@ options:
   restore_timeout:
     description:
       - Time limit for each step of the restore in seconds.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 600.0
 """

@@ -67,7 +67,9 @@ options:
         description: Cluster of the fault. An alert of another cluster is unexpected, unless its entry has C(cluster).
         type: str
       unreachable_after:
-        description: Seconds without a response from any Alertmanager until the process rolls the fault back.
-        type: float
+        description:
+          - Seconds without a response from any Alertmanager until the process rolls the fault back.
+          - Also accepts a duration, such as V(90s).
+        type: raw
         default: 30.0
 """

@@ -50,7 +50,8 @@ options:
         description:
           - Hours between two copies in this store. By default, the store gets a copy in every run.
           - The interval counts from this host's last copy. At least one required store must have no interval.
-        type: float
+          - Also accepts a duration, such as V(26h).
+        type: raw
       max_mib_per_second:
         description:
           - Limit for the average bandwidth of uploads and downloads. By default, there is no limit.
@@ -101,7 +102,8 @@ options:
           max_age_days:
             description:
               - Minimum number of days to keep every snapshot.
-            type: float
+              - Also accepts a duration, such as V(30d).
+            type: raw
             required: true
           min_count:
             description:
@@ -171,7 +173,8 @@ options:
       timeout:
         description:
           - Read timeout in seconds. The default is V(60).
-        type: int
+          - Also accepts a duration, such as V(90s).
+        type: raw
       retries:
         description:
           - Number of retries for a request. The default is V(3).
@@ -221,7 +224,8 @@ options:
       object_lock_days:
         description:
           - Number of days for which the object lock protects an object.
-        type: int
+          - Also accepts a duration, such as V(30d).
+        type: raw
       on_missing_protection:
         description:
           - Action if the service accepts a snapshot, but does not report the requested encryption or object lock.

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
 
+from .base.durations import SECONDS
 from .base.errors import CustodesError
 from .base.module_options import empty_items, empty_options, find_yaml_mistakes
 from .base.redaction import Redactor, describe_options, list_values, mask_values
@@ -46,8 +47,8 @@ CONNECTION_SPEC: dict[str, dict[str, Any]] = {
     "ca_cert": {"type": "path", "aliases": ["cacert"], "fallback": (env_fallback, variable_names("CACERT"))},
     "validate_certs": {"type": "bool", "default": True},
     "namespace": {"type": "str", "fallback": (env_fallback, variable_names("NAMESPACE"))},
-    "timeout": {"type": "float", "default": 30.0},
-    "connect_timeout": {"type": "float", "default": 5.0},
+    "timeout": {"type": SECONDS, "default": 30.0},
+    "connect_timeout": {"type": SECONDS, "default": 5.0},
     "retries": {"type": "int", "default": 2},
     "proxies": {"type": "dict", "no_log": True},
     "tls_server_name": {"type": "str", "fallback": (env_fallback, variable_names("TLS_SERVER_NAME"))},
@@ -102,7 +103,7 @@ HTTP_SPEC: dict[str, dict[str, Any]] = {
     "ca_cert": {"type": "path"},
     "url_username": {"type": "str"},
     "url_password": {"type": "str", "no_log": True},
-    "timeout": {"type": "float", "default": 10.0},
+    "timeout": {"type": SECONDS, "default": 10.0},
 }
 """Options of modules that query Prometheus, Alertmanager or its receivers, documented in doc_fragments/alerts.py."""
 

@@ -60,7 +60,8 @@ options:
   wait:
     description:
       - Seconds to wait for the alert. V(0) queries the receiver once.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 120.0
 """
 
@@ -104,6 +105,7 @@ problem:
 import time
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
@@ -128,7 +130,7 @@ def main() -> None:
             "marker": {"type": "str", "required": True},
             "since": {"type": "float"},
             "acknowledged": {"type": "bool", "default": False},
-            "wait": {"type": "float", "default": 120.0},
+            "wait": {"type": SECONDS, "default": 120.0},
         },
         vault=False,
     )

@@ -49,7 +49,8 @@ options:
   duration:
     description:
       - Seconds after which Alertmanager resolves the alert.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 600.0
     aliases: [lasts]
 """
@@ -73,6 +74,7 @@ sent:
 import time
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
@@ -88,7 +90,7 @@ def main() -> None:
             "labels": {"type": "dict", "required": True},
             "annotations": {"type": "dict", "default": {}},
             "state": {"type": "str", "choices": ["firing", "resolved"], "default": "firing"},
-            "duration": {"type": "float", "default": 600.0, **deprecated_aliases("lasts")},
+            "duration": {"type": SECONDS, "default": 600.0, **deprecated_aliases("lasts")},
         },
         vault=False,
     )

@@ -46,7 +46,8 @@ options:
   wait:
     description:
       - Seconds to wait for a matching alert. V(0) queries each Alertmanager once.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 0.0
   absent:
     description:
@@ -79,6 +80,7 @@ seconds:
 
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import (
@@ -98,7 +100,7 @@ def main() -> None:
             **HTTP_SPEC,
             "labels": {"type": "dict", "default": {}},
             "ignore": {"type": "list", "elements": "str", "default": ["Watchdog"]},
-            "wait": {"type": "float", "default": 0.0},
+            "wait": {"type": SECONDS, "default": 0.0},
             "absent": {"type": "bool", "default": False},
         },
         vault=False,

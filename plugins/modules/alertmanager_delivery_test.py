@@ -84,12 +84,14 @@ options:
   wait:
     description:
       - Seconds to wait until an API in O(verify) lists the alert.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 60.0
   peer_timeout:
     description:
       - Value of Alertmanager's C(--cluster.peer-timeout), in seconds. The results are valid only if the value is right.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 15.0
 """
 
@@ -128,6 +130,7 @@ summary:
 import time
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
@@ -161,8 +164,8 @@ def main() -> None:
             "receivers": {"type": "list", "elements": "str", "default": []},
             "skip": {"type": "list", "elements": "str", "default": []},
             "verify": {"type": "list", "elements": "dict", "default": [], "options": api},
-            "wait": {"type": "float", "default": 60.0},
-            "peer_timeout": {"type": "float", "default": 15.0},
+            "wait": {"type": SECONDS, "default": 60.0},
+            "peer_timeout": {"type": SECONDS, "default": 15.0},
         },
         vault=False,
     )

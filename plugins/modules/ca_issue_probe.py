@@ -137,6 +137,7 @@ anchors:
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import format_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
@@ -217,6 +218,10 @@ def _find_anchors(chain: list[str], bundle: Bundle, options: dict[str, Any]) -> 
 def _request_chain(module: SecurityDrModule) -> list[str]:
     options = module.params
     name, ttl = options["name"], options["ttl"]
+    try:
+        ttl = format_duration(ttl, "go")
+    except ValueError as error:
+        module.fail_json(msg=f"Cannot use the option ttl: {error}.", error_type="OptionError")
     with open_authority(module) as ca:
         if options["provider"] == "vault_pki":
             return list(ca.issue(name, options["role"], ttl))

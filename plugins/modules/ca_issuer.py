@@ -84,7 +84,8 @@ options:
     description:
       - Maximum wait for SPIRE's agents and workloads in seconds. After this time, the module fails and names them,
         and does not activate or revoke the authority.
-    type: int
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 7200
   spire_workloads:
     description:
@@ -141,6 +142,7 @@ issuer:
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,
@@ -169,7 +171,7 @@ def main() -> None:
             "ttl": {"type": "str", "default": "87600h"},
             "key_type": {"type": "str", "choices": ["rsa", "ec"], "default": "rsa"},
             "confirm": {"type": "bool", "default": False},
-            "spire_timeout": {"type": "int", "default": 7200},
+            "spire_timeout": {"type": WHOLE_SECONDS, "default": 7200},
             "spire_workloads": {"type": "list", "elements": "str", "default": []},
             "spire_checked_peers": {"type": "list", "elements": "str", "default": []},
         },

@@ -73,7 +73,8 @@ options:
   wait_timeout:
     description:
       - Time to wait for each issuance, in seconds.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 60
 """
 
@@ -132,6 +133,7 @@ from dataclasses import asdict
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import KUBERNETES_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import kubernetes_api
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.cert_manager import CertManager
@@ -153,7 +155,7 @@ def main() -> None:
             "root": required_text,
             "renew": {"type": "bool", "default": True},
             "force": {"type": "bool", "default": False},
-            "wait_timeout": {"type": "float", "default": 60.0},
+            "wait_timeout": {"type": SECONDS, "default": 60.0},
         },
         vault=False,
     )

@@ -101,14 +101,16 @@ options:
   rollback_after:
     description:
       - Seconds until the rollback timer rolls the fault back.
+      - Also accepts a duration, such as V(15m).
     aliases: [seconds]
-    type: float
+    type: raw
     default: 600.0
   wait:
     description:
       - Maximum number of seconds to wait until the fault is active, or until the service is healthy again.
       - The module also retries a failed rollback for this long.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 60.0
   directory:
     description:
@@ -164,6 +166,7 @@ stopped:
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, describe_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
@@ -201,8 +204,8 @@ def main() -> None:
                 },
             },
             "stop_condition": {"type": "dict", "options": stop_condition.SPEC},
-            "rollback_after": {"type": "float", "default": 600.0, **deprecated_aliases("seconds")},
-            "wait": {"type": "float", "default": 60.0},
+            "rollback_after": {"type": SECONDS, "default": 600.0, **deprecated_aliases("seconds")},
+            "wait": {"type": SECONDS, "default": 60.0},
             "directory": {"type": "path", "default": str(faults.DIRECTORY), **deprecated_aliases("folder")},
         },
         vault=False,

@@ -124,7 +124,8 @@ options:
       due_days:
         description:
           - Number of days until the findings are due. Defaults to 30.
-        type: int
+          - Also accepts a duration, such as V(30d).
+        type: raw
   failed_task:
     description: Result of a task that failed. Its messages become the failure reason of the drill part.
     type: dict

@@ -185,8 +185,10 @@ options:
         description: Owner of new findings.
         type: str
       due_days:
-        description: Days until new findings are due.
-        type: int
+        description:
+          - Days until new findings are due.
+          - Also accepts a duration, such as V(30d).
+        type: raw
 """
 
 EXAMPLES = r"""

@@ -46,7 +46,8 @@ options:
   outage_seconds:
     description:
       - Longest backend outage to tolerate without losing lines, in seconds.
-    type: int
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 14400
   bytes_per_second:
     description:
@@ -148,6 +149,7 @@ restarted:
 
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import (
     RESULTS,
     deprecated_aliases,
@@ -169,7 +171,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "snippet": {"type": "dict", "default": {}},
     "queue_max_bytes": {"type": "int", **deprecated_aliases("bound_bytes")},
     "dead_letter_max_bytes": {"type": "int", "default": 0},
-    "outage_seconds": {"type": "int", "default": 14400},
+    "outage_seconds": {"type": WHOLE_SECONDS, "default": 14400},
     "bytes_per_second": {"type": "int", "default": 100_000},
     "storage_path": {"type": "path", "default": "/var/lib/fluent-bit/storage"},
     "metrics_listen": {"type": "str"},

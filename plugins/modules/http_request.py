@@ -65,7 +65,8 @@ options:
   timeout:
     description:
       - Timeout for each read and write in seconds. To limit the total time, set the C(timeout) keyword of the task.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 10.0
 """
 
@@ -92,6 +93,7 @@ from typing import Any
 from urllib.error import HTTPError
 
 from ansible.module_utils.urls import open_url
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -109,7 +111,7 @@ def main() -> None:
             "ca_cert": {"type": "path"},
             "use_proxy": {"type": "bool", "default": True},
             "status_codes": {"type": "list", "elements": "int", "default": [200, 201, 202, 204]},
-            "timeout": {"type": "float", "default": 10.0},
+            "timeout": {"type": SECONDS, "default": 10.0},
         },
         vault=False,
         private=["headers", "body"],

@@ -84,7 +84,8 @@ options:
   timeout:
     description:
       - Request timeout in seconds.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 60.0
 notes:
   - Templates and indices were tested with OpenSearch 2.19 and Elasticsearch 7.17, and data streams with OpenSearch.
@@ -120,6 +121,7 @@ import time
 from functools import partial
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, index, retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
@@ -140,7 +142,7 @@ def main() -> None:
             "password": {"type": "str", "no_log": True},
             "token": {"type": "str", "no_log": True},
             "ca_cert": {"type": "path"},
-            "timeout": {"type": "float", "default": 60.0},
+            "timeout": {"type": SECONDS, "default": 60.0},
         },
         vault=False,
     )

@@ -91,12 +91,14 @@ options:
       timeout:
         description:
           - Request timeout in seconds.
-        type: float
+          - Also accepts a duration, such as V(90s).
+        type: raw
         default: 10.0
   wait:
     description:
       - Seconds to wait for the line. V(0) queries each backend once.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 30.0
   since:
     description:
@@ -137,6 +139,7 @@ summary:
 import time
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -148,7 +151,7 @@ def main() -> None:
         {
             "marker": {"type": "str", "required": True},
             "backends": {"type": "list", "elements": "dict", "required": True, "options": BACKEND_SPEC},
-            "wait": {"type": "float", "default": 30.0},
+            "wait": {"type": SECONDS, "default": 30.0},
             "since": {"type": "float"},
             "required": {"type": "bool", "default": True},
         },

@@ -91,7 +91,8 @@ options:
   timeout:
     description:
       - Maximum time in seconds for one request, and for the reload.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 30.0
 """
 
@@ -119,6 +120,7 @@ import os
 import time
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import (
@@ -140,7 +142,7 @@ SPEC = {
     "service": {"type": "str", "default": "prometheus"},
     "jobs": {"type": "list", "elements": "str", "default": []},
     "cluster_jobs": {"type": "list", "elements": "str", "default": []},
-    "timeout": {"type": "float", "default": 30.0},
+    "timeout": {"type": SECONDS, "default": 30.0},
 }
 SLOW_SECONDS = 10.0
 

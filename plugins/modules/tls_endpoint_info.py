@@ -66,7 +66,8 @@ options:
   timeout:
     description:
       - Timeout for one endpoint in seconds.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 10.0
   parallel:
     description:
@@ -76,7 +77,8 @@ options:
   min_days:
     description:
       - Minimum remaining validity in days. A certificate that expires earlier is reported as a problem.
-    type: float
+      - Also accepts a duration, such as V(30d).
+    type: raw
     default: 0.0
   required:
     description:
@@ -132,6 +134,7 @@ problems:
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import DAYS, SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
@@ -155,9 +158,9 @@ def main() -> None:
             "endpoints": {"type": "list", "elements": "dict", "options": _ENDPOINT, "default": []},
             "files": {"type": "list", "elements": "path", "default": []},
             "ca_cert": {"type": "path", "required": True},
-            "timeout": {"type": "float", "default": 10.0},
+            "timeout": {"type": SECONDS, "default": 10.0},
             "parallel": {"type": "int", "default": 64},
-            "min_days": {"type": "float", "default": 0.0},
+            "min_days": {"type": DAYS, "default": 0.0},
             "required": {"type": "bool", "default": False},
         },
         vault=False,

@@ -64,7 +64,8 @@ options:
   endpoint_scan_max_age:
     description:
       - Maximum age of the endpoint scan in seconds.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 3600.0
     aliases: [census_max_age]
   elsewhere:
@@ -145,6 +146,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.keystore import Keystore
@@ -194,7 +196,7 @@ def main() -> None:
             "environment_services": {**_LIST, "elements": "str"},
             "registries": {**_LIST, "options": _REGISTRY},
             "endpoint_scan": {**_LIST, **deprecated_aliases("census")},
-            "endpoint_scan_max_age": {"type": "float", "default": 3600.0, **deprecated_aliases("census_max_age")},
+            "endpoint_scan_max_age": {"type": SECONDS, "default": 3600.0, **deprecated_aliases("census_max_age")},
             "elsewhere": {
                 "type": "str",
                 "default": "",

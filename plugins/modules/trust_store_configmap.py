@@ -87,12 +87,16 @@ options:
     elements: dict
     default: []
   endpoint_scan_max_age:
-    description: Maximum age of the endpoint scan in seconds.
-    type: float
+    description:
+      - Maximum age of the endpoint scan in seconds.
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 3600.0
   wait_timeout:
-    description: Time to wait for trust-manager, in seconds.
-    type: float
+    description:
+      - Time to wait for trust-manager, in seconds.
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 60
 """
 
@@ -129,6 +133,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import KUBERNETES_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import kubernetes_api
@@ -157,8 +162,8 @@ def main() -> None:
             "keep_unlisted": {"type": "bool", "default": False},
             "publish": {"type": "bool", "default": True},
             "endpoint_scan": {"type": "list", "elements": "dict", "default": []},
-            "endpoint_scan_max_age": {"type": "float", "default": 3600.0},
-            "wait_timeout": {"type": "float", "default": 60.0},
+            "endpoint_scan_max_age": {"type": SECONDS, "default": 3600.0},
+            "wait_timeout": {"type": SECONDS, "default": 60.0},
         },
         vault=False,
         mutually_exclusive=[("namespace", "namespace_selector")],

@@ -45,7 +45,8 @@ options:
   wait_timeout:
     description:
       - Maximum time to wait for the O(wait_for) state, in seconds.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 120.0
 """
 
@@ -100,6 +101,7 @@ waiting_for:
 
 import os
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
@@ -112,7 +114,7 @@ def main() -> None:
         {
             "nodes": {"type": "list", "elements": "str", "required": True},
             "wait_for": {"type": "str", "choices": list(GOALS)},
-            "wait_timeout": {"type": "float", "default": 120.0},
+            "wait_timeout": {"type": SECONDS, "default": 120.0},
         }
     )
 

@@ -113,7 +113,8 @@ options:
   timeout:
     description:
       - Maximum time to wait for a single operation, such as a restore, in seconds.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 600.0
 """
 
@@ -176,6 +177,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.certificate import CRYPTOGRAPHY_IMPORT_ERROR
@@ -220,7 +222,7 @@ def main() -> None:
             "vault_binary": {"type": "str", "default": "vault"},
             "extra_config": {"type": "str", "default": ""},
             "work_directory": {"type": "path"},
-            "timeout": {"type": "float", "default": 600.0},
+            "timeout": {"type": SECONDS, "default": 600.0},
         },
         vault=False,
         earlier_keys=RESULTS["vault_escrow_snapshot"],

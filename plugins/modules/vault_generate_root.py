@@ -52,7 +52,8 @@ options:
   wait_timeout:
     description:
       - Seconds to wait for a leader.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 30.0
 """
 
@@ -80,6 +81,7 @@ token:
   sample: ""
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
@@ -99,7 +101,7 @@ def main() -> None:
             "key_shares": {"type": "list", "elements": "str", "required": True, "no_log": True},
             "nodes": {"type": "list", "elements": "str", "default": []},
             "cancel_existing": {"type": "bool", "default": False},
-            "wait_timeout": {"type": "float", "default": 30.0},
+            "wait_timeout": {"type": SECONDS, "default": 30.0},
         },
         login=False,
     )

@@ -77,8 +77,10 @@ options:
         description: CA certificates. Defaults to the system trust store.
         type: path
       timeout:
-        description: Request timeout in seconds.
-        type: float
+        description:
+          - Request timeout in seconds.
+          - Also accepts a duration, such as V(90s).
+        type: raw
         default: 60.0
   recovery:
     description:
@@ -95,12 +97,14 @@ options:
   overlap:
     description:
       - Seconds to read before the snapshot. The clocks of the backup host and the nodes must differ by less.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 300.0
   look_back_days:
     description:
       - Days before the snapshot in which a backend is searched for the accessor of a revoked token or secret ID.
-    type: float
+      - Also accepts a duration, such as V(30d).
+    type: raw
     default: 32.0
   until:
     description:
@@ -168,6 +172,7 @@ summary:
 from collections.abc import Mapping
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import DAYS, SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import JOB_SPEC, review
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.sources import TYPES
@@ -177,7 +182,7 @@ _SOURCE: dict[str, Any] = {
     **BACKEND_SPEC,
     "type": {"type": "str", "choices": [*TYPES], "required": True},
     "match": {"type": "dict"},
-    "timeout": {"type": "float", "default": 60.0},
+    "timeout": {"type": SECONDS, "default": 60.0},
 }
 
 
@@ -195,8 +200,8 @@ def main() -> None:
             "recovery": {"type": "path"},
             "start": {"type": "str"},
             "end": {"type": "str"},
-            "overlap": {"type": "float", "default": 300.0},
-            "look_back_days": {"type": "float", "default": 32.0},
+            "overlap": {"type": SECONDS, "default": 300.0},
+            "look_back_days": {"type": DAYS, "default": 32.0},
             "until": {"type": "str"},
             "exclude_actors": {"type": "list", "elements": "str", "default": []},
             "protect": {

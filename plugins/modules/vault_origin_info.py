@@ -30,8 +30,10 @@ options:
       - Defaults to the host's trust store.
     type: str
   timeout:
-    description: Timeout for each step of a request, in seconds. A complete request may take five times as long.
-    type: float
+    description:
+      - Timeout for each step of a request, in seconds. A complete request may take five times as long.
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 3.0
 """
 
@@ -60,6 +62,7 @@ responses:
       problem: null
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_nodes
 
@@ -70,7 +73,7 @@ def main() -> None:
         {
             "urls": {"type": "list", "elements": "str", "required": True},
             "ca_certificates": {"type": "str"},
-            "timeout": {"type": "float", "default": 3.0},
+            "timeout": {"type": SECONDS, "default": 3.0},
         },
         vault=False,
     )

@@ -56,8 +56,10 @@ options:
       - Vault's data directory in the pods. The default is the mount point of the volume claim template C(data).
     type: str
   wait_timeout:
-    description: Seconds to wait for the new pods to start.
-    type: float
+    description:
+      - Seconds to wait for the new pods to start.
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 300.0
 """
 
@@ -78,6 +80,7 @@ backup_path:
   sample: /vault/data/custodes-backup-20261126T031500Z
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.pods import recover_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
@@ -92,7 +95,7 @@ def main() -> None:
             "peers": {"type": "list", "elements": "dict", "required": True},
             "timestamp": {"type": "str", "required": True},
             "data_path": {"type": "str"},
-            "wait_timeout": {"type": "float", "default": 300.0},
+            "wait_timeout": {"type": SECONDS, "default": 300.0},
         },
         login=False,
     )

@@ -53,7 +53,8 @@ options:
   wait_timeout:
     description:
       - Seconds to wait for each pod to start, and again for O(wait_for).
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 300.0
 """
 
@@ -74,6 +75,7 @@ pods:
 """
 
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pods import restart_statefulset
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
@@ -86,7 +88,7 @@ def main() -> None:
             "nodes": {"type": "list", "elements": "str"},
             "key_shares": {"type": "list", "elements": "str", "default": [], "no_log": True},
             "wait_for": {"type": "str", "choices": ["serving", "unsealed", "reachable"], "default": "serving"},
-            "wait_timeout": {"type": "float", "default": 300.0},
+            "wait_timeout": {"type": SECONDS, "default": 300.0},
         },
         login=False,
     )

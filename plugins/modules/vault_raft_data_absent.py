@@ -36,7 +36,8 @@ options:
   wait_timeout:
     description:
       - Maximum time to wait for Vault to close its database, in seconds.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 60.0
 """
 
@@ -58,6 +59,7 @@ deleted:
 
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.directory import (
     delete,
@@ -68,7 +70,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quor
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
-        {"path": {"type": "path", "required": True}, "wait_timeout": {"type": "float", "default": 60.0}}, vault=False
+        {"path": {"type": "path", "required": True}, "wait_timeout": {"type": SECONDS, "default": 60.0}}, vault=False
     )
 
     def action() -> dict[str, object]:

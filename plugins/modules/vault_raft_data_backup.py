@@ -49,7 +49,8 @@ options:
   wait_timeout:
     description:
       - Maximum time to wait for Vault to close its database, in seconds.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 60.0
 """
 
@@ -72,6 +73,7 @@ backup_path:
 import re
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -90,7 +92,7 @@ def main() -> None:
             "path": {"type": "path", "required": True},
             "timestamp": {"type": "str", "required": True, **deprecated_aliases("stamp")},
             "move": {"type": "bool", "default": False},
-            "wait_timeout": {"type": "float", "default": 60.0},
+            "wait_timeout": {"type": SECONDS, "default": 60.0},
         },
         vault=False,
         earlier_keys=RESULTS["vault_raft_data_backup"],

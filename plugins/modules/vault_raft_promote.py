@@ -38,7 +38,8 @@ options:
   wait_timeout:
     description:
       - Seconds to wait until autopilot reports the change.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 30.0
 """
 
@@ -59,6 +60,7 @@ promoted:
   sample: [vault-4]
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import promote
 
@@ -68,7 +70,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "node_ids": {"type": "list", "elements": "str", "required": True},
-            "wait_timeout": {"type": "float", "default": 30.0},
+            "wait_timeout": {"type": SECONDS, "default": 30.0},
         }
     )
 

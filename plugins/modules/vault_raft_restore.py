@@ -77,17 +77,20 @@ options:
   nodes_timeout:
     description:
       - Seconds to wait for O(nodes). Applies separately before and after the restore.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 120.0
   upload_timeout:
     description:
       - Seconds to wait for the leader's response after the upload.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 600.0
   reload_timeout:
     description:
       - Seconds to wait for the leader to load the snapshot.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 300.0
 """
 
@@ -152,6 +155,7 @@ sha256:
 from functools import partial
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     VaultMissedRestoreError,
@@ -181,9 +185,9 @@ def main() -> None:
             "cluster_id": {"type": "str"},
             "lock": {"type": "dict"},
             "nodes": {"type": "list", "elements": "str", "default": []},
-            "nodes_timeout": {"type": "float", "default": 120.0},
-            "upload_timeout": {"type": "float", "default": 600.0},
-            "reload_timeout": {"type": "float", "default": 300.0},
+            "nodes_timeout": {"type": SECONDS, "default": 120.0},
+            "upload_timeout": {"type": SECONDS, "default": 600.0},
+            "reload_timeout": {"type": SECONDS, "default": 300.0},
         }
     )
 

@@ -43,13 +43,15 @@ options:
     description:
       - The module reuses an existing verified snapshot at O(dest) if it is no older than this number of seconds. If
         V(0), the module always takes a new snapshot.
-    type: int
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 0
   first_byte_timeout:
     description:
       - Seconds to wait for the first byte of the snapshot. The leader reads its whole database before it sends any
         data.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 600.0
 """
 
@@ -137,6 +139,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.downlo
     prepare_dest,
     take_snapshot,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS, WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
@@ -160,8 +163,8 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "dest": {"type": "path", "required": True},
-            "max_age": {"type": "int", "default": 0},
-            "first_byte_timeout": {"type": "float", "default": 600.0},
+            "max_age": {"type": WHOLE_SECONDS, "default": 0},
+            "first_byte_timeout": {"type": SECONDS, "default": 600.0},
         }
     )
 

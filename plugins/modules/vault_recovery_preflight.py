@@ -111,7 +111,8 @@ options:
   settle_timeout:
     description:
       - Seconds to wait for a leader, if a previous run initialized the cluster.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 30.0
 """
 
@@ -196,6 +197,7 @@ init_file:
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import check_origin
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.planner import plan_recovery
@@ -225,7 +227,7 @@ def main() -> None:
             "login_options": {"type": "dict", "default": {}},
             "hosts": {"type": "list", "elements": "str", "default": []},
             "free_bytes": {"type": "list", "elements": "int", "default": []},
-            "settle_timeout": {"type": "float", "default": 30.0},
+            "settle_timeout": {"type": SECONDS, "default": 30.0},
         },
         login=False,
     )

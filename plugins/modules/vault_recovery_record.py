@@ -105,13 +105,15 @@ options:
   objective:
     description:
       - Recovery time objective in seconds.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 900.0
   rpo_objective:
     description:
       - Recovery point objective in seconds (the maximum snapshot age). If not set, the record does not assess the
         snapshot age.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
   problem:
     description:
       - Reason why the recovery failed.

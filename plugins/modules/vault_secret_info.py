@@ -65,7 +65,8 @@ options:
       - Seconds to keep retrying while the server is unavailable. Set it to V(0) to disable retries.
       - The module retries an unreadable secret or a decryption error for at most ten seconds. It retries a refused
         login only once.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 0.0
 """
 
@@ -113,6 +114,7 @@ secrets:
 
 from functools import partial
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     VaultConfigError,
 )
@@ -130,7 +132,7 @@ def main() -> None:
             "invalid_token": {"type": "str", "no_log": True},
             "secret_namespace": {"type": "str", "no_log": False},
             "values": {"type": "bool", "default": False},
-            "wait_timeout": {"type": "float", "default": 0.0},
+            "wait_timeout": {"type": SECONDS, "default": 0.0},
         }
     )
 

@@ -69,7 +69,8 @@ options:
       - Lifetime of a secret ID in seconds. V(0) means that it does not expire. Backups fail once the secret ID expires.
       - The module fails if the value exceeds the maximum lease TTL of the mount, because Vault would shorten the
         lifetime.
-    type: int
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 0
   new_secret_id:
     description:
@@ -120,6 +121,7 @@ secret_id_expires_at:
 
 import time
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_time, parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -137,7 +139,7 @@ def main() -> None:
             "approle_mount": {"type": "str", "default": "approle"},
             "bound_cidrs": {"type": "list", "elements": "str", "default": []},
             "secret_id_cidrs": {"type": "list", "elements": "str", "default": [], "no_log": False},
-            "secret_id_ttl": {"type": "int", "default": 0, "no_log": False},
+            "secret_id_ttl": {"type": WHOLE_SECONDS, "default": 0, "no_log": False},
             "new_secret_id": {"type": "bool", "default": False, "no_log": False},
             "current_secret_id": {"type": "str", "no_log": True},
         },

@@ -55,13 +55,15 @@ options:
     description:
       - Minimum time between backups, in seconds. The module skips the backup if every required store has a valid
         snapshot that is more recent than this.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 0.0
   first_byte_timeout:
     description:
       - Seconds to wait for the first byte of the snapshot. The leader reads its whole database before it sends any
         data.
-    type: float
+      - Also accepts a duration, such as V(15m).
+    type: raw
     default: 600.0
   max_key_loss_percent:
     description:
@@ -158,6 +160,7 @@ duration:
 import os
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,
@@ -170,8 +173,8 @@ OPTIONS = {
     "state_directory": {"type": "path", "default": "/var/lib/custodes/vault-snapshot"},
     "metrics_file": {"type": "path"},
     "only_on_leader": {"type": "bool", "default": False},
-    "min_interval": {"type": "float", "default": 0.0},
-    "first_byte_timeout": {"type": "float", "default": 600.0},
+    "min_interval": {"type": SECONDS, "default": 0.0},
+    "first_byte_timeout": {"type": SECONDS, "default": 600.0},
     "max_key_loss_percent": {"type": "float", "default": 50.0, "no_log": False},
     "read_back_every": {"type": "int", "default": 7},
     "accept_flagged": {"type": "bool", "default": False},

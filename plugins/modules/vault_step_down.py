@@ -31,7 +31,8 @@ options:
   wait_timeout:
     description:
       - Seconds to wait for another node to become the leader.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 30.0
 """
 
@@ -55,6 +56,7 @@ leader_address:
   sample: https://vault-2:8200
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import is_leader, step_down
@@ -62,7 +64,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operato
 
 def main() -> None:
     """Entry point."""
-    module = SecurityDrModule({"wait_timeout": {"type": "float", "default": 30.0}})
+    module = SecurityDrModule({"wait_timeout": {"type": SECONDS, "default": 30.0}})
 
     def action() -> dict[str, object]:
         was_leader = is_leader(VaultClient(module.connection()))

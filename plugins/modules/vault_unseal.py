@@ -45,7 +45,8 @@ options:
   wait_timeout:
     description:
       - Seconds to wait for an uninitialized node to join its cluster.
-    type: float
+      - Also accepts a duration, such as V(90s).
+    type: raw
     default: 0.0
   leader_url:
     description:
@@ -91,6 +92,7 @@ migration:
   sample: false
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.join import join_and_unseal
@@ -106,7 +108,7 @@ def main() -> None:
             "key_shares": {"type": "list", "elements": "str", "required": True, "no_log": True},
             "migrate": {"type": "bool", "default": False},
             "reset": {"type": "bool", "default": False},
-            "wait_timeout": {"type": "float", "default": 0.0},
+            "wait_timeout": {"type": SECONDS, "default": 0.0},
             "leader_url": {"type": "str"},
         },
         login=False,

@@ -10,6 +10,7 @@ from datetime import datetime
 from typing import Any
 
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_DAYS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.earlier import downgrade, upgrade
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
@@ -43,7 +44,7 @@ SPEC: dict[str, dict[str, Any]] = {
             "problem": {"type": "str"},
             "skipped": {"type": "str"},
             "owner": {"type": "str"},
-            "due_days": {"type": "int"},
+            "due_days": {"type": WHOLE_DAYS},
         },
     },
 }

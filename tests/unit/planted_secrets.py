@@ -82,11 +82,15 @@ def _plant(name: str, rule: dict[str, Any], directory: str) -> list[Any]:
     return [[value] for value in values] if rule.get("type") == "list" else values
 
 
+def _is_whole(kind: Any) -> bool:
+    return kind == "int" or getattr(kind, "whole", False)
+
+
 def _fill_required(spec: Spec, directory: str) -> dict[str, Any]:
     """Return harmless values for the required options. Every path is inside `directory`."""
-    simple = {"path": f"{directory}/missing", "int": 1, "float": 1, "bool": False, "dict": {}, "str": "name"}
+    simple = {"path": f"{directory}/missing", "int": 1, "float": 1, "bool": False, "dict": {}, "str": "name", "raw": 1}
     options: dict[str, Any] = {name: value for name, value in _NO_WAITING.items() if name in spec}
-    options.update({name: int(value) for name, value in options.items() if spec[name].get("type") == "int"})
+    options.update({name: int(value) for name, value in options.items() if _is_whole(spec[name].get("type"))})
     for name, rule in spec.items():
         if rule.get("required") or name == "url":
             value: Any = ORIGIN if name == "url" else simple[rule.get("elements") or rule.get("type", "str")]

@@ -15,7 +15,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
+from ..base.durations import DAYS
 from ..base.errors import ConfigError
+from ..base.settings import read_duration
 from ..stores.base import StoredSnapshot
 
 _PERIODS: Mapping[str, Callable[[datetime], object]] = {
@@ -71,6 +73,8 @@ class Retention:
                 f"{problem}. Required options: max_age_days, min_count. "
                 "Optional: daily, weekly, monthly, keep_key_generations."
             )
+        if isinstance(values["max_age_days"], str):
+            values["max_age_days"] = read_duration(values["max_age_days"], "retention.max_age_days", DAYS)
         return cls(**values)
 
 

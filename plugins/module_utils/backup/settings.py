@@ -10,7 +10,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from ..base.durations import HOURS, SECONDS
 from ..base.errors import ConfigError
+from ..base.settings import read_duration
 from ..stores import open_store
 from ..stores.base import Store
 from ..stores.options import parse_stores
@@ -141,6 +143,8 @@ class Settings:
 def _read_number(config: Mapping[str, Any], name: str) -> Any:
     default, minimum = _NUMERIC_OPTIONS[name]
     value = default if config.get(name) is None else config[name]
+    if name in ("first_byte_timeout", "min_interval") and isinstance(value, str):
+        value = read_duration(value, name, SECONDS)
     if isinstance(value, bool) or not isinstance(value, (int, type(default))) or not value >= minimum:
         raise ConfigError(
             f"Configuration option '{name}' is {value!r} but must be a number greater than or equal to {minimum:g}."
@@ -155,6 +159,7 @@ def _parse_destinations(value: object) -> list[Destination]:
     destinations = []
     for options in entries:
         rule, hours = options.get("retention"), options.get("interval_hours") or 0
+        hours = read_duration(hours, "interval_hours", HOURS) if isinstance(hours, str) else hours
         if isinstance(hours, bool) or not isinstance(hours, (int, float)) or not hours >= 0:
             raise ConfigError(f"The option interval_hours is {hours!r}, but must be a positive number.")
         destinations.append(

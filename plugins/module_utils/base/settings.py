@@ -8,10 +8,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Union
 
+from .durations import Duration
 from .errors import ConfigError
 from .renamed import AGENT_SETTINGS
 
-Kind = Union[type, tuple[type, ...]]
+Kind = Union[type, tuple[type, ...], Duration]
 
 
 def read(config: Any, section: str, spec: Mapping[str, tuple[Kind, Any]]) -> dict[str, Any]:
@@ -20,8 +21,8 @@ def read(config: Any, section: str, spec: Mapping[str, tuple[Kind, Any]]) -> dic
     Args:
         config: the content of the section. None means an empty section.
         section: name of the section for messages, such as "listeners", or "" for the top level.
-        spec: the type and default of each option. The types are bool, int, float (any number), str, list and dict. An
-            option with the default ``...`` is required. An option with the value None counts as not set.
+        spec: the type and default of each option. The types are bool, int, float (any number), str, list, dict and
+            those in `durations`. An option with the default ``...`` is required. The value None counts as not set.
 
     Raises ConfigError. Its message includes the option and the expected type.
     """
@@ -50,7 +51,18 @@ def read(config: Any, section: str, spec: Mapping[str, tuple[Kind, Any]]) -> dic
     return result
 
 
+def read_duration(value: object, name: str, kind: Duration) -> float:
+    """Return the value of a time-span option as a number. Raises ConfigError."""
+    try:
+        return kind(value)
+    except ValueError as error:
+        raise ConfigError(f"Configuration option '{name}' is invalid: {error}.") from None
+
+
 def _check_value(value: Any, name: str, kind: Kind) -> Any:
+    if isinstance(kind, Duration):
+        is_number = isinstance(value, (int, float))
+        return _check_value(value if is_number else read_duration(value, name, kind), name, float)
     kinds = kind if isinstance(kind, tuple) else (kind,)
     accepted = (*kinds, int) if float in kinds else kinds
     if not isinstance(value, accepted) or (isinstance(value, bool) and bool not in kinds):

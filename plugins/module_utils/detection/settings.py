@@ -10,6 +10,7 @@ import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
+from ..base.durations import HOURS
 from ..base.errors import ConfigError
 from ..base.settings import read
 from ..notify import delivery
@@ -22,7 +23,7 @@ _OPTIONS: dict[str, Any] = {
     "state_directory": (str, "/var/lib/custodes/detection"),
     "log_directory": (str, "/var/log/security"),
     "metrics_file": (str, None),
-    "reminder_hours": (float, 24.0),
+    "reminder_hours": (HOURS, 24.0),
     "log_max_bytes": (int, 10 * 1024 * 1024),
     "log_keep": (int, 5),
     "accept_package_changes": (bool, True),

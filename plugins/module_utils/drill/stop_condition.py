@@ -14,6 +14,7 @@ from functools import partial
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..base.durations import SECONDS
 from ..base.errors import AlertingError, DrillError, StoppedError
 from ..base.redaction import hide_url
 from ..base.text import escape_line
@@ -32,7 +33,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "target_alerts": {"type": "list", "elements": "dict", "default": []},
     "instances": {"type": "list", "elements": "str", "default": []},
     "cluster": {"type": "str"},
-    "unreachable_after": {"type": "float", "default": 30.0},
+    "unreachable_after": {"type": SECONDS, "default": 30.0},
 }
 _TIMEOUT_SECONDS = 5.0
 _POLL_SECONDS = 1.0

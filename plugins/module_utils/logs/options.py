@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from ..base.durations import SECONDS
 from .backends import TYPES
 
 BACKEND_SPEC: dict[str, Any] = {
@@ -19,5 +20,5 @@ BACKEND_SPEC: dict[str, Any] = {
     "token": {"type": "str", "no_log": True},
     "tenant": {"type": "str"},
     "ca_cert": {"type": "path"},
-    "timeout": {"type": "float", "default": 10.0},
+    "timeout": {"type": SECONDS, "default": 10.0},
 }

@@ -14,8 +14,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
+from ..base.durations import parse_duration
 from ..base.errors import LogsError
 from .formats import Section
 from .inputs import get_storage_path
@@ -28,7 +30,7 @@ OPTIONS = {
     "prefix": (r"[\w=.-]+(/[\w=.-]+)*", "a path such as logs/hosts"),
     "endpoint": (r"https?://[\w.-]+(:[1-9]\d{0,3}|:[1-5]\d{4})?", "a URL without a path or a password"),
     "ca_file": (r"/.+", "an absolute path"),
-    "upload_seconds": (r"[1-9]\d*", "a number of seconds"),
+    "upload_seconds": (r"[1-9]\d*", "a whole number of seconds, or a duration such as 5m"),
 }
 """The pattern of each option, and its description for error messages."""
 
@@ -38,6 +40,8 @@ def build_outputs(options: Mapping[str, Any]) -> list[Section]:
     spec = {name: str(value) for name, value in (options.get("s3") or {}).items() if value is not None}
     if not spec:
         return []
+    with suppress(KeyError, ValueError):  # The loop reports an invalid value.
+        spec["upload_seconds"] = str(parse_duration(spec["upload_seconds"]))
     for name in ("bucket", "region", *spec):
         pattern, meaning = OPTIONS[name]
         if not re.fullmatch(pattern, spec.get(name, ""), re.ASCII):

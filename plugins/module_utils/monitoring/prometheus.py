@@ -6,13 +6,13 @@
 from __future__ import annotations
 
 import json
-import re
 import ssl
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import urlencode
 
+from ..base import durations
 from ..base.errors import AlertingError
 from ..base.redaction import HIDDEN, hide_url
 from ..base.times import parse_timestamp
@@ -42,9 +42,6 @@ _DATA = {
     "reloadConfigSuccess": bool,
 }
 """Types of the fields that the client uses from the ``data`` of API responses."""
-_UNITS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800, "y": 31536000}
-_DURATION = re.compile(r"(?:\d+(?:ms|[smhdwy]))+")
-_DURATION_PART = re.compile(r"(\d+)(ms|[smhdwy])")
 
 
 class Http:
@@ -253,10 +250,11 @@ def format_lifecycle_error(url: str) -> str:
 
 
 def parse_duration(text: str) -> float:
-    """Convert a Prometheus duration, such as 1m30s, to seconds. Raises AlertingError."""
-    if len(text) > 100 or not _DURATION.fullmatch(text):
-        raise AlertingError(f"{text!r:.100} is not a valid duration such as 10s or 1m30s.")
-    return sum(int(number) * _UNITS[unit] for number, unit in _DURATION_PART.findall(text))
+    """Convert a duration with a unit, such as 1m30s, to seconds. Raises AlertingError."""
+    try:
+        return durations.parse_duration(text, unit=None)
+    except ValueError:
+        raise AlertingError(f"{text!r:.100} is not a valid duration such as 10s or 1m30s.") from None
 
 
 def _parse_rule(rule: Mapping[str, Any]) -> Rule:

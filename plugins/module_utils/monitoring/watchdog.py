@@ -16,9 +16,10 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
+from ..base.durations import HOURS, SECONDS
 from ..base.errors import ConfigError, FileError
 from ..base.run_lock import locked
-from ..base.settings import read
+from ..base.settings import Kind, read
 from ..base.times import format_utc, parse_timestamp
 from ..base.untrusted import DataError, check_types, load_json
 from ..detection.findings import Finding, Scan, create_finding
@@ -35,16 +36,16 @@ Fetch = Callable[..., transport.Response]
 _Alert = tuple[str, float, Optional[str]]
 """State of an alert, the Unix time of its last update, and the Prometheus server that sent it."""
 
-_SERVER: dict[str, tuple[type, Any]] = {"name": (str, ...), "url": (str, ...), "ca_cert": (str, None)}
-_OPTIONS: dict[str, tuple[type, Any]] = {
+_SERVER: dict[str, tuple[Kind, Any]] = {"name": (str, ...), "url": (str, ...), "ca_cert": (str, None)}
+_OPTIONS: dict[str, tuple[Kind, Any]] = {
     "state_directory": (str, "/var/lib/custodes/watchdog"),
     "prometheus": (list, []),
     "alertmanager": (list, []),
     "alert": (str, "Watchdog"),
-    "grace_period": (float, 45.0),
-    "heartbeat_age": (float, 180.0),
-    "timeout": (float, 5.0),
-    "reminder_hours": (float, 1.0),
+    "grace_period": (SECONDS, 45.0),
+    "heartbeat_age": (SECONDS, 180.0),
+    "timeout": (SECONDS, 5.0),
+    "reminder_hours": (HOURS, 1.0),
     "delivery": (dict, {}),
 }
 

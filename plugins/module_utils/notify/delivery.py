@@ -13,8 +13,9 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Optional
 
+from ..base.durations import SECONDS
 from ..base.errors import ConfigError, FileError
-from ..base.settings import read
+from ..base.settings import Kind, read
 from ..net import transport
 from . import receivers
 from .events import SEVERITIES, Event
@@ -73,13 +74,13 @@ class Options(NamedTuple):
         return cls(version=version, **options)
 
 
-_OPTIONS: dict[str, tuple[type, Any]] = {
+_OPTIONS: dict[str, tuple[Kind, Any]] = {
     "when": (str, "degraded"),
     "to": (str, "first"),
     "min_severity": (str, "medium"),
-    "hold_seconds": (float, 600.0),
+    "hold_seconds": (SECONDS, 600.0),
     "spool_max": (int, 1000),
-    "budget": (float, 60.0),
+    "budget": (SECONDS, 60.0),
     "destinations": (list, []),
 }
 

@@ -18,8 +18,9 @@ import json
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Optional
 
+from ..base.durations import SECONDS
 from ..base.errors import ConfigError
-from ..base.settings import read
+from ..base.settings import Kind, read
 from ..net.transport import parse_url
 from .events import Event
 
@@ -43,13 +44,13 @@ _TYPES_REQUIRING_TOKEN = ("pagerduty", "opsgenie", "jsm")
 _PAGERDUTY_SEVERITIES = {"critical": "critical", "high": "error", "medium": "warning", "low": "info", "info": "info"}
 _OPSGENIE_PRIORITIES = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4", "info": "P5"}
 
-_OPTIONS: dict[str, tuple[type, Any]] = {
+_OPTIONS: dict[str, tuple[Kind, Any]] = {
     "name": (str, ...),
     "type": (str, "webhook"),
     "url": (str, None),
     "token": (str, None),
     "ca_cert": (str, None),
-    "timeout": (float, 10.0),
+    "timeout": (SECONDS, 10.0),
     "proxy": (str, None),
 }
 

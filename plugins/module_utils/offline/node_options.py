@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..base.durations import SECONDS
 from ..base.errors import ConfigError
 from .network import Address, parse_address
 from .workspace import get_default_directory
@@ -30,7 +31,7 @@ NODE_SPEC: dict[str, dict[str, Any]] = {
     "extra_config": {"type": "str", "default": ""},
     "isolation_ensured_by": {"type": "str"},
     "work_directory": {"type": "path"},
-    "restore_timeout": {"type": "float", "default": 600.0},
+    "restore_timeout": {"type": SECONDS, "default": 600.0},
 }
 """Documented in doc_fragments/restored_node.py."""
 

@@ -17,6 +17,7 @@ from ..backup.catalog import isolate_store, iter_valid_copies, list_copies
 from ..backup.fetch import FetchResult
 from ..backup.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..base import textfile
+from ..base.durations import SECONDS
 from ..base.errors import (
     BusyError,
     ConfigError,
@@ -45,7 +46,7 @@ from .workspace import workspace
 STATE_FORMAT = 1
 MIN_COMPARED_SECRETS = 10
 """In a mount with fewer secrets, a loss of half of them can be ordinary work."""
-_TYPES: dict[str, Kind] = {"list": list, "dict": dict, "float": float}
+_TYPES: dict[str, Kind] = {"list": list, "dict": dict, SECONDS: SECONDS}
 
 
 class Report(TypedDict, total=False):

@@ -12,11 +12,11 @@ Source of paths and fields: Vault's API documentation, "PKI secrets engine" (sin
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Optional
 
+from ..base.durations import WHOLE_SECONDS, format_duration
 from ..base.errors import CaError, VaultApiError
 from ..base.untrusted import DataError, check_types
 from .authority import NewRoot
@@ -144,7 +144,7 @@ class VaultPki:
 
         Raises CaError if the root with this name is retired, or if its lifetime is shorter than `ttl`.
         """
-        requested_seconds = parse_duration(root.ttl)
+        requested_seconds, ttl = parse_duration(root.ttl), format_duration(root.ttl, "vault")
         issuers = self.issuers()
         root_issuer, created = (
             next((issuer for issuer in issuers if root.name in (issuer.name, issuer.id)), None),
@@ -167,8 +167,8 @@ class VaultPki:
                 f"The root {root.name} of {self.mount} is valid for {lifetime / 86400:.0f} days, not for {root.ttl}: "
                 f"Vault silently caps the lifetime at the mount's max_lease_ttl. "
                 f"This root is {usage} the default issuer. "
-                f"Either raise the maximum (vault secrets tune -max-lease-ttl={root.ttl} {self.mount}) and set the "
-                "name option to a new name, or set the ttl option to a shorter lifetime."
+                f"Either raise the maximum (vault secrets tune -max-lease-ttl={ttl} {self.mount}) and "
+                "set the name option to a new name, or set the ttl option to a shorter lifetime."
             )
         return root_issuer.id, created
 
@@ -177,7 +177,13 @@ class VaultPki:
         if config.get("default") and config.get("default_follows_latest_issuer"):
             self._call("POST", "config/issuers", _build_default_config(config["default"]))
         body: dict[str, Any] = {"issuer_name": root.name, "key_name": root.name, "common_name": root.common_name}
-        body.update({"ttl": root.ttl, "key_type": root.key_type, "key_bits": ROOT_KEY_BITS[root.key_type]})
+        body.update(
+            {
+                "ttl": format_duration(root.ttl, "vault"),
+                "key_type": root.key_type,
+                "key_bits": ROOT_KEY_BITS[root.key_type],
+            }
+        )
         response = self._call("POST", "root/rotate/internal", body)
         return self.issuer(self._require_field(response, "issuer_id", "root/rotate/internal"))
 
@@ -336,10 +342,8 @@ def _build_default_config(issuer: str) -> dict[str, Any]:
 
 
 def parse_duration(ttl: str) -> int:
-    """Convert a Vault duration (``87600h``, ``3650d`` or a number of seconds) to seconds. Raises CaError."""
-    match = re.fullmatch(r"([0-9]{1,12})([smhd]?)", ttl.strip())
-    if not match:
-        raise CaError(
-            f"'{ttl}' is not a valid duration. Set the ttl option to a number followed by s, m, h or d, such as 87600h."
-        )
-    return int(match[1]) * {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}[match[2]]
+    """Convert the option ttl, such as ``87600h`` or ``10y``, to seconds. Raises CaError."""
+    try:
+        return int(WHOLE_SECONDS(ttl))
+    except ValueError as error:
+        raise CaError(f"The option ttl is not a valid duration: {error}.") from None

@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, cast
 
+from ..base.durations import Duration
 from ..base.errors import StoreError
 from .azure_blob import AzureStore
 from .base import Store
@@ -21,7 +22,7 @@ from .options import BACKUP_OPTIONS, OPTIONS, REQUIRED, parse_store
 from .s3 import S3Store
 from .s3_client import format_label
 
-_PYTHON_TYPES = {"str": str, "path": str, "int": int, "dict": dict, "list": list}
+_PYTHON_TYPES = {"str": str, "path": str, "int": int, "raw": int, "dict": dict, "list": list}
 """Python type for each type name in an Ansible argument spec."""
 _MINIMUMS = {"object_lock_days": 1, "timeout": 1, "retries": 0, "part_size_mib": 5, "max_mib_per_second": 1}
 _ENDPOINT = r"(https://[^/?#@\s]+|http://(127\.0\.0\.1|localhost|\[::1\])(:\d+)?)(/[\w-]*)?/?"
@@ -45,6 +46,12 @@ def open_store(options: Mapping[str, Any] | str) -> Store:
     if kind not in OPTIONS:
         raise StoreError(f"A destination's type must be one of {', '.join(sorted(OPTIONS))}, not {kind!r}.")
     store_options = {name: value for name, value in set_options.items() if name not in BACKUP_OPTIONS}
+    for name, spec in OPTIONS[kind].items():
+        if isinstance(spec["type"], Duration) and isinstance(store_options.get(name), str):
+            try:
+                store_options[name] = spec["type"](store_options[name])
+            except ValueError as error:
+                raise StoreError(f"The option {name} of the {kind} destination is invalid: {error}.") from None
     _check_names(kind, store_options)
     _check_values(kind, store_options)
     store: Any = _open_plain_store(kind, store_options)

@@ -19,6 +19,7 @@ from contextlib import contextmanager, suppress
 from typing import Any, Optional
 from urllib.parse import unquote
 
+from ..base.durations import DAYS, HOURS, WHOLE_DAYS, WHOLE_SECONDS
 from ..base.errors import StoreError
 
 TIMEOUT = 60
@@ -36,7 +37,7 @@ OPTIONS: dict[str, dict[str, dict[str, Any]]] = {
         "addressing_style": {"type": "str", "choices": ["auto", "path", "virtual"]},
         "ca_cert": {"type": "path"},
         "proxies": {"type": "dict", "no_log": True},
-        "timeout": {"type": "int"},
+        "timeout": {"type": WHOLE_SECONDS},
         "retries": {"type": "int"},
         "profile": {"type": "str"},
         "access_key": {"type": "str", "no_log": False},
@@ -47,7 +48,7 @@ OPTIONS: dict[str, dict[str, dict[str, Any]]] = {
         "storage_class": {"type": "str"},
         "tags": {"type": "dict"},
         "object_lock_mode": {"type": "str", "choices": ["GOVERNANCE", "COMPLIANCE"]},
-        "object_lock_days": {"type": "int"},
+        "object_lock_days": {"type": WHOLE_DAYS},
         "on_missing_protection": {"type": "str", "choices": ["fail", "warn"]},
         "checksum": {"type": "str", "choices": ["auto", "sha256", "crc32", "md5", "none"]},
         "part_size_mib": {"type": "int"},
@@ -80,11 +81,11 @@ REQUIRED = {"filesystem": ("path",), "s3": ("bucket",), "gcs": ("bucket",), "azu
 BACKUP_OPTIONS: dict[str, dict[str, Any]] = {
     "type": {"type": "str", "choices": sorted(OPTIONS)},
     "required": {"type": "bool", "default": True},
-    "interval_hours": {"type": "float"},
+    "interval_hours": {"type": HOURS},
     "retention": {
         "type": "dict",
         "options": {
-            "max_age_days": {"type": "float", "required": True},
+            "max_age_days": {"type": DAYS, "required": True},
             "min_count": {"type": "int", "required": True},
             "daily": {"type": "int"},
             "weekly": {"type": "int"},

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
+from ..base.durations import parse_duration
 from ..base.errors import VaultConfigError
 from ..net.tls import find_system_trust_store
 
@@ -89,6 +90,11 @@ class Connection:
         """
         names = ("ca_cert", "validate_certs", "namespace", "timeout", "connect_timeout", "retries", "proxies")
         overrides = {name: options[name] for name in names if options.get(name) is not None}
+        for name in overrides.keys() & {"timeout", "connect_timeout"}:
+            try:
+                overrides[name] = parse_duration(overrides[name])
+            except ValueError as error:
+                raise VaultConfigError(f"Cannot use the option {name}: {error}.") from None
         overrides |= {name: options.get(name) or None for name in ("tls_server_name", "resolve", "kubernetes")}
         public, private = options.get("cert_auth_public_key"), options.get("cert_auth_private_key")
         pair = (public, private) if public and private else None

@@ -81,8 +81,10 @@ argument_specs:
         elements: dict
         default: []
       ca_rotation_wait:
-        description: Time to wait for servers to present their new certificates, and for each cert-manager issuance and for trust-manager, in seconds.
-        type: int
+        description:
+          - Time to wait for servers to present their new certificates, and for each cert-manager issuance and for trust-manager, in seconds.
+          - Also accepts a duration, such as V(90s).
+        type: raw
         default: 60
       ca_rotation_probes:
         description:
@@ -150,8 +152,8 @@ argument_specs:
         elements: dict
         default: []
       ca_rotation_configmap_delay:
-        description: Time to wait for the kubelets to update the mounted ConfigMaps, in seconds.
-        type: int
+        description: Time to wait for the kubelets to update the mounted ConfigMaps, in seconds. Also accepts a duration, such as V(15m).
+        type: raw
         default: 120
       ca_rotation_reload_pods_tasks:
         description: >-

@@ -11,6 +11,13 @@
       ca_rotation_old_file and ca_rotation_new_file.
     quiet: true
 
+- name: Fail if a waiting time is not valid
+  ansible.builtin.assert:
+    that:
+      - ca_rotation_wait | custodes.security_dr.duration('ca_rotation_wait', whole=true) is number
+      - ca_rotation_configmap_delay | custodes.security_dr.duration('ca_rotation_configmap_delay', whole=true) is number
+    quiet: true
+
 - name: Fail if ca_rotation_retire is not the old root
   ansible.builtin.assert:
     that: ca_rotation_retire in ['', ca_rotation_old]

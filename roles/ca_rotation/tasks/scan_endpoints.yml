@@ -28,7 +28,7 @@
     required: true
   register: __ca_rotation_new_root_scan
   until: __ca_rotation_new_root_scan is succeeded
-  retries: "{{ [(ca_rotation_wait | int / 2) | int, 1] | max }}"
+  retries: "{{ [(ca_rotation_wait | custodes.security_dr.duration('ca_rotation_wait', whole=true) / 2) | int, 1] | max }}"
   delay: 2
 
 - name: Verify every server against every host's trust store

@@ -61,12 +61,14 @@ argument_specs:
       dr_drill_rollback_after:
         description:
           - Seconds until the rollback timer on the host rolls a fault back, if the drill has not done so.
-        type: int
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 600
       dr_drill_fault_wait:
         description:
           - Maximum number of seconds to wait for a fault to take effect, or for the service to recover.
-        type: int
+          - Also accepts a duration, such as V(90s).
+        type: raw
         default: 60
       dr_drill_finding_owner:
         description:
@@ -76,7 +78,8 @@ argument_specs:
       dr_drill_finding_days:
         description:
           - Number of days until a new finding is due.
-        type: int
+          - Also accepts a duration, such as V(30d).
+        type: raw
         default: 30
       dr_drill_closed_findings:
         description:
@@ -137,13 +140,15 @@ argument_specs:
       dr_drill_abort_unreachable_after:
         description:
           - Seconds without a response from any Alertmanager during a fault until the drill rolls the fault back and aborts.
-        type: int
+          - Also accepts a duration, such as V(90s).
+        type: raw
         default: 30
       dr_drill_alert_resolve_wait:
         description:
           - Seconds to wait before the next drill part until the drill's own alerts resolve.
             If an alert is still firing after this time, the drill aborts.
-        type: int
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 180
       dr_drill_receiver:
         description:
@@ -166,7 +171,8 @@ argument_specs:
       dr_drill_vault_objective:
         description:
           - Maximum number of seconds until the canary secrets are readable on every node.
-        type: int
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 300
       dr_drill_vault_data_path:
         description:
@@ -207,12 +213,14 @@ argument_specs:
       dr_drill_logs_objective:
         description:
           - Maximum number of seconds for a test line to reach the secondary backend.
-        type: int
+          - Also accepts a duration, such as V(90s).
+        type: raw
         default: 30
       dr_drill_logs_backlog_wait:
         description:
           - Maximum number of seconds for the restarted primary backend to receive the log lines that it missed.
-        type: int
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 120
       dr_drill_certificates_fault:
         description:
@@ -242,13 +250,15 @@ argument_specs:
       dr_drill_certificates_objective:
         description:
           - Maximum number of seconds from CA recovery until an endpoint presents the new certificate.
-        type: int
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 120
       dr_drill_certificates_backdate:
         description:
           - Maximum number of seconds by which the validity of the renewed certificate may begin before the restart of the CA.
             An older certificate does not count as renewed. Raise this value if your CA backdates certificates further.
-        type: int
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 900
       dr_drill_alerting_labels:
         description:
@@ -263,12 +273,14 @@ argument_specs:
       dr_drill_alerting_acknowledge_wait:
         description:
           - Maximum number of seconds to wait for the acknowledgment.
-        type: int
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 900
       dr_drill_alerting_objective:
         description:
           - Maximum number of seconds until DR_DRILL_TEST reaches the receiver.
-        type: int
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 120
       dr_drill_host_detection_host:
         description:
@@ -298,7 +310,8 @@ argument_specs:
       dr_drill_host_detection_objective:
         description:
           - Maximum number of seconds until the alert reaches the emergency receiver.
-        type: int
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 120
       dr_drill_monitoring_fault:
         description:
@@ -313,7 +326,8 @@ argument_specs:
       dr_drill_monitoring_objective:
         description:
           - Maximum number of seconds until the secondary server's alert reaches the receiver.
-        type: int
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 120
       dr_drill_schedule_on_calendar:
         description:

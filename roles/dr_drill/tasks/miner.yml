@@ -21,8 +21,8 @@
     # The process ends automatically after dr_drill_rollback_after seconds, even if the drill is killed.
     - name: Start the simulated miner
       ansible.builtin.command:
-        argv: ["{{ __dr_drill_miner_directory.path }}/xmrig", "{{ dr_drill_rollback_after }}"]
-      async: "{{ dr_drill_rollback_after | int + 60 }}"
+        argv: ["{{ __dr_drill_miner_directory.path }}/xmrig", "{{ __dr_drill_settings.rollback_after }}"]
+      async: "{{ __dr_drill_settings.rollback_after + 60 }}"
       poll: 0
       changed_when: true
 
@@ -32,7 +32,7 @@
         argv: [pgrep, -f, "{{ __dr_drill_miner_directory.path | basename }}/xmrig"]
       register: __dr_drill_outcome
       until: __dr_drill_outcome.rc == 0
-      retries: "{{ dr_drill_fault_wait }}"
+      retries: "{{ __dr_drill_settings.fault_wait }}"
       delay: 1
       changed_when: false
       failed_when: false

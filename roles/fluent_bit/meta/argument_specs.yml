@@ -63,8 +63,8 @@ argument_specs:
         default: []
         # The tasks check the options. Ansible would quote an invalid item with its password.
       fluent_bit_outage_hours:
-        description: Longest backend outage to tolerate without losing log lines, in hours.
-        type: float
+        description: Longest backend outage to tolerate without losing log lines, in hours. Also accepts a duration, such as V(26h).
+        type: raw
         default: 4
       fluent_bit_bytes_per_second:
         description: Average log volume, in bytes per second. Use the highest average that you expect.

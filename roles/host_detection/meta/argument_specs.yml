@@ -78,8 +78,8 @@ argument_specs:
         no_log: true
         default: {}
       host_detection_reminder_hours:
-        description: Hours after which an open finding is reported again.
-        type: int
+        description: Hours after which an open finding is reported again. Also accepts a duration, such as V(26h).
+        type: raw
         default: 24
       host_detection_on_calendar:
         description: Schedule, in systemd C(OnCalendar) format. The alert rules expect a run every five minutes.

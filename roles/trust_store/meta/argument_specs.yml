@@ -89,6 +89,6 @@ argument_specs:
         elements: dict
         default: []
       trust_store_endpoint_scan_max_age:
-        description: Maximum age of the endpoint scan, in seconds.
-        type: float
+        description: Maximum age of the endpoint scan, in seconds. Also accepts a duration, such as V(15m).
+        type: raw
         default: 3600

@@ -43,12 +43,12 @@ argument_specs:
           C(systemctl).
         type: str
       vault_quorum_stop_timeout:
-        description: Maximum time to wait for Vault to stop, in seconds.
-        type: int
+        description: Maximum time to wait for Vault to stop, in seconds. Also accepts a duration, such as V(90s).
+        type: raw
         default: 60
       vault_quorum_wait_timeout:
-        description: Maximum time to wait for the surviving nodes to serve requests, in seconds.
-        type: int
+        description: Maximum time to wait for the surviving nodes to serve requests, in seconds. Also accepts a duration, such as V(15m).
+        type: raw
         default: 120
       vault_quorum_directory:
         description: Directory on the controller for the journal, the lock and the records.

@@ -142,22 +142,26 @@ argument_specs:
         description: >-
           Recovery time objective in seconds. The recovery record shows whether the objective was met. A missed
           objective does not fail the recovery.
-        type: int
+          Also accepts a duration, such as V(15m).
+        type: raw
         default: 900
       vault_recovery_rpo:
         description:
           - Recovery point objective in seconds. This is the maximum acceptable age of the snapshot when the recovery
             starts. The default is 26 hours, the threshold of the C(VaultSnapshotStale) alert.
           - The recovery record shows whether the objective was met. A missed objective does not fail the recovery.
-        type: int
+          - Also accepts a duration, such as V(26h).
+        type: raw
         default: 93600
       vault_recovery_wait_timeout:
-        description: Timeout in seconds for each wait for the nodes.
-        type: int
+        description: Timeout in seconds for each wait for the nodes. Also accepts a duration, such as V(15m).
+        type: raw
         default: 120
       vault_recovery_redundancy_timeout:
-        description: Maximum number of seconds to wait until the cluster tolerates the loss of a node. If V(0), the playbook does not wait.
-        type: int
+        description:
+          - Maximum number of seconds to wait until the cluster tolerates the loss of a node. If V(0), the playbook does not wait.
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 120
       vault_recovery_directory:
         description:

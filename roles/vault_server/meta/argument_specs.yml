@@ -209,6 +209,6 @@ argument_specs:
         type: str
         default: ""
       vault_server_wait_timeout:
-        description: Timeout in seconds for each task that waits for a node or the cluster.
-        type: int
+        description: Timeout in seconds for each task that waits for a node or the cluster. Also accepts a duration, such as V(15m).
+        type: raw
         default: 120

@@ -54,8 +54,10 @@ argument_specs:
         type: int
         default: 7
       vault_snapshot_first_byte_timeout:
-        description: Seconds to wait for the first byte of the snapshot. The leader reads its entire database before it sends any data.
-        type: int
+        description:
+          - Seconds to wait for the first byte of the snapshot. The leader reads its entire database before it sends any data.
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 600
       vault_snapshot_seal_key_id:
         description: Seal key ID to record in the manifests. The agent cannot read this ID from Vault.
@@ -99,7 +101,8 @@ argument_specs:
           Lifetime of a secret ID in seconds. V(0) means that it does not expire, and the role warns. Each run of the role replaces a secret ID that has
           passed half of its lifetime. If the role does not run before the secret ID expires, backups fail.
           The role also replaces a secret ID with another lifetime, and rejects a value above the mount's maximum lease TTL (32 days by default).
-        type: int
+          Also accepts a duration, such as V(30d).
+        type: raw
         default: 0
       vault_snapshot_on_calendar:
         description: Schedule, in systemd C(OnCalendar) format.
@@ -159,8 +162,8 @@ argument_specs:
         type: str
         default: "0 2 * * *"
       vault_snapshot_kubernetes_deadline:
-        description: Timeout for each run in seconds.
-        type: int
+        description: Timeout for each run in seconds. Also accepts a duration, such as V(15m).
+        type: raw
         default: 14400
       vault_snapshot_kubernetes_secret:
         description: Name of the Kubernetes Secret that holds the credentials. Its keys are the names that the C(*_credential) options refer to.

@@ -142,7 +142,7 @@
     msg: >-
       WARNING: The secret ID of this host never expires, because only a run of this role can replace it.
       If you run the role on a schedule, set vault_snapshot_secret_id_ttl to at least three times the interval.
-  when: __vault_snapshot_creates_approle and vault_snapshot_secret_id_ttl | int == 0
+  when: __vault_snapshot_creates_approle and vault_snapshot_secret_id_ttl | custodes.security_dr.duration('vault_snapshot_secret_id_ttl', whole=true) == 0
 
 - name: Show when the secret ID expires
   ansible.builtin.debug:

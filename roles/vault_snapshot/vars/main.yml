@@ -59,7 +59,7 @@ __vault_snapshot_config:
   state_directory: "{{ vault_snapshot_state_directory }}"
   metrics_file: "{{ __vault_snapshot_metrics_file }}"
   only_on_leader: "{{ vault_snapshot_only_on_leader | bool }}"
-  first_byte_timeout: "{{ vault_snapshot_first_byte_timeout | int }}"
+  first_byte_timeout: "{{ vault_snapshot_first_byte_timeout | custodes.security_dr.duration('vault_snapshot_first_byte_timeout') }}"
   max_key_loss_percent: "{{ vault_snapshot_max_key_loss_percent | int }}"
   read_back_every: "{{ vault_snapshot_read_back_every | int }}"
   recovery_role: "{{ vault_snapshot_recovery_role | default(none, true) }}"

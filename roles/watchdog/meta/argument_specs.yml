@@ -46,20 +46,22 @@ argument_specs:
         type: str
         default: Watchdog
       watchdog_grace_period:
-        description: Seconds for which a server may be unavailable before the watchdog sends a notification.
-        type: int
+        description: Seconds for which a server may be unavailable before the watchdog sends a notification. Also accepts a duration, such as V(90s).
+        type: raw
         default: 45
       watchdog_heartbeat_age:
-        description: Maximum age of the heartbeat alert in seconds. If Prometheus has not sent the alert for this long, the watchdog sends a notification.
-        type: int
+        description:
+          - Maximum age of the heartbeat alert in seconds. If Prometheus has not sent the alert for this long, the watchdog sends a notification.
+          - Also accepts a duration, such as V(15m).
+        type: raw
         default: 180
       watchdog_timeout:
-        description: Request timeout in seconds.
-        type: int
+        description: Request timeout in seconds. Also accepts a duration, such as V(90s).
+        type: raw
         default: 5
       watchdog_reminder_hours:
-        description: Hours after which an ongoing failure is reported again.
-        type: int
+        description: Hours after which an ongoing failure is reported again. Also accepts a duration, such as V(26h).
+        type: raw
         default: 1
       watchdog_delivery:
         description: >-

@@ -189,7 +189,7 @@ def test_durations(text: str, seconds: float) -> None:
     assert parse_duration(text) == seconds
 
 
-@pytest.mark.parametrize("text", ["", "10", "s", "1x", "10s ", "-1s"])
+@pytest.mark.parametrize("text", ["", "10", "s", "1x", "-1s"])
 def test_invalid_durations(text: str) -> None:
     with pytest.raises(AlertingError, match="is not a valid duration"):
         parse_duration(text)

@@ -13,9 +13,10 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional, Union
 
+from ...base.durations import DAYS, SECONDS
 from ...base.errors import ConfigError
 from ...base.files import read_regular
-from ...base.settings import read
+from ...base.settings import Kind, read
 from ...net import transport
 from ..child import Child
 from ..findings import Finding, Scan, create_finding
@@ -116,24 +117,24 @@ class Options(NamedTuple):
         return cls(options["timeout"], options["attempts"], tuple(probes), tuple(certificates))
 
 
-_OPTIONS: dict[str, tuple[type, Any]] = {
-    "timeout": (float, 5.0),
+_OPTIONS: dict[str, tuple[Kind, Any]] = {
+    "timeout": (SECONDS, 5.0),
     "attempts": (int, 2),
     "log_store": (dict, None),
     "vault": (list, []),
     "prometheus": (list, []),
     "alertmanager": (list, []),
     "certificates": (list, []),
-    "days": (float, 14.0),
+    "days": (DAYS, 14.0),
 }
-_LOG_STORE: dict[str, tuple[type, Any]] = {"url": (str, ...), "ca_cert": (str, None), "type": (str, "loki")}
-_SERVER: dict[str, tuple[type, Any]] = {"name": (str, ...), "url": (str, ...), "ca_cert": (str, None)}
-_CERTIFICATE: dict[str, tuple[type, Any]] = {
+_LOG_STORE: dict[str, tuple[Kind, Any]] = {"url": (str, ...), "ca_cert": (str, None), "type": (str, "loki")}
+_SERVER: dict[str, tuple[Kind, Any]] = {"name": (str, ...), "url": (str, ...), "ca_cert": (str, None)}
+_CERTIFICATE: dict[str, tuple[Kind, Any]] = {
     "path": (str, None),
     "endpoint": (str, None),
     "server_name": (str, None),
     "ca_cert": (str, None),
-    "days": (float, None),
+    "days": (DAYS, None),
 }
 
 
