@@ -344,6 +344,9 @@ def _build_default_config(issuer: str) -> dict[str, Any]:
 def parse_duration(ttl: str) -> int:
     """Convert the option ttl, such as ``87600h`` or ``10y``, to seconds. Raises CaError."""
     try:
-        return int(WHOLE_SECONDS(ttl))
+        seconds = int(WHOLE_SECONDS(ttl))
     except ValueError as error:
         raise CaError(f"The option ttl is not a valid duration: {error}.") from None
+    if seconds < 0:
+        raise CaError("The option ttl is not a valid duration: it is negative.")
+    return seconds

@@ -5,6 +5,11 @@
     phase: check
   register: __dr_drill_checked
 
+- name: Fail if dr_drill_finding_days is not valid
+  ansible.builtin.assert:
+    that: dr_drill_finding_days | custodes.security_dr.duration('dr_drill_finding_days', 'd', whole=true) is number
+    quiet: true
+
 - name: Take the drill lock, and start the drill record
   custodes.security_dr.drill_record:
     directory: "{{ __dr_drill_directory }}"

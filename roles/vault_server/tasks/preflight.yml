@@ -8,6 +8,7 @@
     that:
       - vault_api_addr is match('https://[^/]+:[0-9]+$')
       - inventory_hostname in __vault_server_hosts
+      - vault_server_wait_timeout | custodes.security_dr.duration('vault_server_wait_timeout') is number
       - vault_server_install_method != 'archive' or (vault_server_archive | length > 0 and vault_server_checksum is match('sha256:'))
       - vault_server_install_method != 'binary' or (vault_server_binary | length > 0 and vault_server_checksum | length > 0)
       - (vault_server_tls_cert | length > 0) == (vault_server_tls_key | length > 0)

@@ -201,7 +201,7 @@ class TestExamples:
         ({"max_age_days": float("nan"), "min_count": 1}, "max_age_days is nan"),
         ({"max_age_days": 30, "min_count": 1.5}, "min_count is 1.5"),
         ({"max_age_days": 30, "min_count": True}, "min_count is True"),
-        ({"max_age_days": "30", "min_count": 1}, "max_age_days is '30'"),
+        ({"max_age_days": "soon", "min_count": 1}, "max_age_days' is invalid"),
         ({"max_age_days": 30, "min_count": 1, "yearly": 1}, "Unknown retention option 'yearly'"),
     ],
 )

@@ -138,7 +138,7 @@ def test_missing_mount_fails_even_in_a_dry_run():
         VaultPki(request).prepare(NewRoot("new", "Root 2", "1h"), dry_run=True)
 
 
-@pytest.mark.parametrize("ttl", ["", "10y", "-1h", "1.5h", "1h30m", "h"])
+@pytest.mark.parametrize("ttl", ["", "10x", "-1h", "1,5h", "1h30", "-1", "h"])
 def test_invalid_ttl_fails_before_a_change(ttl):
     mount = FakePkiMount()
     with pytest.raises(CaError, match="is not a valid duration"):
