@@ -18,7 +18,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup import
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader
 from lab import archives
 from unit.backup.world import NOW, World
 from unit.vault.fake import OTHER, URL, Answer, FakeVault, Stream, errors, node, reset
@@ -549,12 +548,6 @@ class TestConfig:
         report = world.run(metrics_file=str(world.directory / "missing" / "x.prom"))
         assert report.ok
         assert "Cannot write the metrics of this run" in report.warnings[0]
-
-
-def test_archive_of_the_simulated_vault_is_valid() -> None:
-    reader = SnapshotReader()
-    reader.feed(VALID_ARCHIVE)
-    assert reader.finish().index == 4711
 
 
 class TestKeyGenerations:

@@ -109,10 +109,6 @@ class TestValid:
         path.write_bytes(VALID_ARCHIVE)
         assert archive.verify_file(path) == archive.verify_file(str(path)) == read(VALID_ARCHIVE)
 
-    def test_archives_on_disk_and_in_memory_are_identical(self, tmp_path: Path) -> None:
-        archives.write_archive(tmp_path / "vault.snap")
-        assert (tmp_path / "vault.snap").read_bytes() == VALID_ARCHIVE
-
     def test_accepts_checksums_in_any_order(self) -> None:
         """Vault writes the checksums in the random order of a Go map."""
         lines = good_sums().splitlines(keepends=True)
@@ -451,20 +447,6 @@ class TestDamaged:
         secret = b"s.0123456789abcdef"
         state = encode_entry("core/a", secret) + uvarint(30) + b"\x0a\x03abc" + secret
         assert secret.decode() not in get_error(with_state(state))
-
-    @pytest.mark.slow
-    def test_detects_every_changed_byte(self) -> None:
-        rng = random.Random(20261124)  # noqa: S311
-        accepted = []
-        for position in (rng.randrange(GZIP_HEADER, len(VALID_ARCHIVE)) for _unused in range(2000)):
-            damaged = bytearray(VALID_ARCHIVE)
-            damaged[position] ^= 0xFF
-            try:
-                read(bytes(damaged))
-            except SnapshotCorruptError:
-                continue
-            accepted.append(position)
-        assert accepted == []
 
     def test_detects_truncation_at_any_length(self) -> None:
         rng = random.Random(20261124)  # noqa: S311

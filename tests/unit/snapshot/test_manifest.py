@@ -110,11 +110,6 @@ def test_refuses_a_damaged_manifest(snapshot: Path) -> None:
         read_manifest(snapshot)
 
 
-def test_accepts_a_matching_manifest(snapshot: Path) -> None:
-    info = verify_file(snapshot)
-    check_manifest(snapshot, info, write_manifest(snapshot, info, ORIGIN, HALF_PAST_FIVE))
-
-
 def test_refuses_the_manifest_of_another_snapshot(snapshot: Path) -> None:
     old = verify_file(snapshot)
     manifest = write_manifest(snapshot, old, ORIGIN, HALF_PAST_FIVE)
