@@ -124,7 +124,7 @@ class Upload:
         try:
             self._complete(self._algorithm, written)
         except S3Error as error:
-            if self._algorithm in ("md5", "none") or not _may_reject_checksum(error):
+            if self._algorithm in ("md5", "none") or not (_may_reject_checksum(error) or _may_crash(error)):
                 raise
             # The service accepted each part's checksum, but rejects the list of checksums. Retry without the list.
             self._complete("none", written)
@@ -232,6 +232,9 @@ def _negotiate(bucket: Bucket, send: Callable[[str], _Result], attributes: Mappi
         try:
             return send(algorithm)
         except S3Error as error:
+            if _may_crash(error):
+                advice = "If the service fails only for requests with a checksum, set checksum: none for this store."
+                raise S3Error(f"{error} {advice}", error.code, error.status) from error
             if not _may_reject_checksum(error):
                 raise
             errors[algorithm] = error
@@ -247,6 +250,11 @@ def _may_reject_checksum(error: S3Error) -> bool:
     return error.status in (400, 501) and not error.recognized and error.code not in _TRANSFER_ERRORS
 
 
+def _may_crash(error: S3Error) -> bool:
+    """Return True for the response of a gateway that fails on a checksum. An outage can look the same."""
+    return error.status == 500 and not error.recognized
+
+
 def is_stored(bucket: Bucket, key: str, action: str, written: UploadedObject) -> bool | None:
     """Return whether the service reports the expected size and checksum, or None if it reports no checksum."""
     mode = {"ChecksumMode": "ENABLED"} if _get_algorithm_field(written.algorithm) else {}
@@ -256,7 +264,7 @@ def is_stored(bucket: Bucket, key: str, action: str, written: UploadedObject) ->
         if error.status == 404:
             return False
         # A caching proxy that turns HEAD into GET invalidates the signature. A download still works.
-        if error.status == 403 or (mode and _may_reject_checksum(error)):
+        if error.status == 403 or (mode and (_may_reject_checksum(error) or _may_crash(error))):
             return None
         raise
     if "ContentLength" not in head:

@@ -67,13 +67,21 @@ def test_does_not_weaken_the_checksum(client: Any, stub: Stubber, code: str, opt
         put(make_store(client, checksum=option))
 
 
-def test_completes_without_checksums_if_necessary(client: Any, stub: Stubber, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_server_error_names_the_checksum_option(client: Any, stub: Stubber) -> None:
+    expect_no_object(stub)
+    stub.add_client_error("put_object", "InternalError", http_status_code=500)
+    with pytest.raises(FileError, match=r"InternalError.*checksum: none"):
+        put(make_store(client))
+
+
+@pytest.mark.parametrize(("code", "status"), [("MalformedXML", 400), ("InternalError", 500)])
+def test_completes_without_checksums_if_necessary(client, stub, monkeypatch, code, status) -> None:
     monkeypatch.setattr(s3_upload, "PART", 3)
     expect_no_object(stub)
     stub.add_response("create_multipart_upload", {"UploadId": "id"})
     for tag in "ab":
         stub.add_response("upload_part", {"ETag": tag})
-    stub.add_client_error("complete_multipart_upload", "MalformedXML", http_status_code=400)
+    stub.add_client_error("complete_multipart_upload", code, http_status_code=status)
     parts = {"Parts": [{"PartNumber": 1, "ETag": "a"}, {"PartNumber": 2, "ETag": "b"}]}
     request = {"Bucket": "backups", "Key": f"eu/{NAME}", "UploadId": "id", "MultipartUpload": parts}
     stub.add_response("complete_multipart_upload", {}, request)
