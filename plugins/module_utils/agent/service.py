@@ -47,6 +47,7 @@ from .desired_state import (
     credential_path,
     find_unused_credentials,
 )
+from .service_files import check_service_files
 from .zipapp import parse_interpreter
 
 CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]
@@ -113,6 +114,8 @@ class Service:
         """Install, configure, start and test-run the service. Raises ServiceError and FileError."""
         self._preflight()
         desired, agent = self.desired, self.host.read(self.desired.path)
+        unit_file = self.host.path(f"{UNITS_DIRECTORY}/{desired.service}")
+        check_service_files(unit_file, desired.units[desired.service], desired.config)
         interpreter = desired.interpreter or parse_interpreter(agent) or PYTHON
         all_files = build_desired_files(self.host, desired, agent, interpreter)
         changed_files = [file for file in all_files if not self.host.is_up_to_date(file)]
@@ -380,9 +383,10 @@ class Service:
             # The active run started before the files were written. Wait for it to finish, then start a new run.
             self._run(["systemctl", "start", self.desired.service], {})
         code, _out, err = self._run(["systemctl", "start", self.desired.service], {})
-        report = self._read_last_report()
+        previous, report = report, self._read_last_report()
         if code != 0 or report is None or report.get("problem"):
-            raise ServiceError(self._describe_failure(err, report))
+            # A run that fails early leaves the report of an older run.
+            raise ServiceError(self._describe_failure(err, None if report == previous else report))
         return report, True
 
     def _read_last_report(self) -> Optional[dict[str, Any]]:
@@ -413,7 +417,10 @@ class Service:
 
     def _describe_failure(self, err: str, report: Optional[Mapping[str, Any]]) -> str:
         service = self.desired.service
-        arguments = [f"--unit={service}", f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager"]
+        run = self._run(["systemctl", "show", "--property=InvocationID", "--value", service], {})[1].strip()
+        # The first field marks the lines of this run's processes, and the second one systemd's lines about the run.
+        matches = [f"_SYSTEMD_INVOCATION_ID={run}", "+", f"INVOCATION_ID={run}"]
+        arguments = [f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager", *matches]
         journal = self._run(["journalctl", *arguments], {})[1].strip()
         problem = str((report or {}).get("problem") or "").strip()
         output = problem or err.strip() or "The run wrote no report."

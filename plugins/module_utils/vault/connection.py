@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import os
+import stat
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Optional, Union
@@ -14,6 +15,13 @@ from urllib.parse import urlsplit
 from ..base.durations import parse_duration
 from ..base.errors import VaultConfigError
 from ..net.tls import find_system_trust_store
+
+
+def _is_denied(path: str) -> bool:
+    try:
+        return not stat.S_ISDIR(os.stat(path).st_mode) and not os.access(path, os.R_OK)
+    except (OSError, ValueError) as error:
+        return isinstance(error, PermissionError)
 
 
 @dataclass(frozen=True)
@@ -67,6 +75,11 @@ class Connection:
             raise VaultConfigError(
                 "The url option must be https://HOST:PORT without a user name, password or query string. Pass "
                 "credentials in the auth method's options."
+            )
+        if self.ca_cert and _is_denied(self.ca_cert):
+            raise VaultConfigError(
+                f"Cannot read the CA bundle {self.ca_cert}: Permission denied for the user ID {os.getuid()}. Check the "
+                "owner and the mode of the file and its parent directories."
             )
         if self.ca_cert and not os.path.exists(self.ca_cert):
             raise VaultConfigError(

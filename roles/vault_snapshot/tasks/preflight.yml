@@ -47,3 +47,12 @@
       message: The path of a filesystem destination does not begin with a slash. For a network share, mount it and set the mount point.
   loop_control:
     label: "{{ item.name }}"
+
+- name: Check that the service can read its files
+  custodes.security_dr.agent_files_info:
+    name: "{{ __vault_snapshot_unit }}.service"
+    unit: "{{ lookup('ansible.builtin.template', 'custodes-snapshot.service') }}"
+    config:
+      vault: "{{ vault_snapshot_vault }}"
+      destinations: "{{ vault_snapshot_destinations }}"
+      heartbeat: "{{ vault_snapshot_heartbeat }}"

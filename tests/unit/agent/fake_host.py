@@ -80,9 +80,14 @@ class FakeHost:
             return 0, json.dumps(self.report) if self.report else "", ""
         if line.startswith("systemctl"):
             return self._systemctl(*command[1:])
-        return (0, "line of the journal\n", "") if line.startswith("journalctl") else (0, "", "")
+        if line.startswith("journalctl"):
+            older = "" if "_SYSTEMD_INVOCATION_ID=run-1" in command else "line of an older run\n"
+            return 0, f"{older}line of the journal\n", ""
+        return 0, "", ""
 
     def _systemctl(self, verb: str, *names: str) -> tuple[int, str, str]:
+        if verb == "show" and "--value" in names:
+            return 0, "run-1\n", ""
         if verb == "show":
             return 0, "\n".join(self._format_properties(name) for name in names[1:]), ""
         if verb == "daemon-reload":

@@ -183,6 +183,15 @@ class TestVerify:
         assert f"systemctl start {SERVICE}" in str(caught.value)
         assert (host.active, host.enabled) == (True, True)
 
+    def test_problem_of_an_older_run_is_not_reported(self, host: FakeHost) -> None:
+        host.problem = "older problem"
+        with pytest.raises(ServiceError):
+            make_service(host).install()
+        host.failures[f"start {SERVICE}"] = "new problem"
+        with pytest.raises(ServiceError, match="new problem") as caught:
+            make_service(host).install()
+        assert "older" not in str(caught.value)
+
     def test_failed_last_run_is_repeated(self, host: FakeHost) -> None:
         host.problem = "x"
         with pytest.raises(ServiceError):
