@@ -39,8 +39,9 @@
       tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
       resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
       kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr.controller_kubeconfig | default(omit, true) }}"
+    __vault_snapshot_options: "{{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({})) }}"
   module_defaults:
-    group/custodes.security_dr.vault: "{{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({})) }}"
+    group/custodes.security_dr.vault: "{{ __vault_snapshot_options }}"
   tasks:
     - name: Find the pods if Vault runs in Kubernetes
       custodes.security_dr.vault_pods_info:
@@ -54,6 +55,9 @@
     - name: Read the state of every node
       custodes.security_dr.vault_cluster_info:
         nodes: "{{ __vault_snapshot_nodes }}"
+      # The token may have only one use, which the snapshot needs.
+      module_defaults:
+        group/custodes.security_dr.vault: "{{ __vault_snapshot_options | dict2items | rejectattr('key', 'match', 'token') | items2dict }}"
       register: __vault_snapshot_cluster
 
     - name: Fail if no node is serving requests
@@ -68,7 +72,8 @@
 
     - name: Take a snapshot from the leader and verify it
       custodes.security_dr.vault_raft_snapshot:
-        url: "{{ (__vault_snapshot_cluster.nodes | selectattr('serving') | first).url }}"
+        # The active node (HTTP 200) comes first, because a standby may name a load balancer as its leader.
+        url: "{{ (__vault_snapshot_cluster.nodes | selectattr('serving') | sort(attribute='http_status') | first).url }}"
         dest: "{{ vault_snapshot_dest | custodes.security_dr.controller_path }}"
         max_age: "{{ vault_snapshot_max_age | default(0) }}"
       register: __vault_snapshot_result

@@ -208,11 +208,11 @@ def test_reports_invalid_expired_and_unprivileged_tokens(
     )
     for result in (*results[:2], *results[3:5]):
         assert result["error_type"] == "VaultAuthError", result
-        assert "Log in again" in result["msg"]
+        assert "HTTP 403" in result["msg"]
     assert results[2]["error_type"] == "VaultPermissionError"
-    assert "policies do not allow this" in results[2]["msg"]
+    assert "permission denied" in results[2]["msg"]
     assert results[5]["secrets"][0]["readable"] is False
-    assert "policies do not allow this" in results[5]["secrets"][0]["problem"]
+    assert "permission denied" in results[5]["secrets"][0]["problem"]
     for result in results[:5]:
         assert "127.0.0.1" in result["msg"]
     assert not list(tmp_path.glob("*.snap*"))

@@ -291,10 +291,11 @@ def test_takes_snapshots_to_a_file_and_to_a_directory(
     assert {path.stat().st_mode & 0o777 for path in (file, *directory.iterdir())} == {0o600}
 
 
-def test_playbooks_take_list_and_compare_snapshots(cluster: VaultCluster, seeded: Seed, tmp_path: Path) -> None:
+@pytest.mark.usefixtures("seeded")
+def test_playbooks_take_list_and_compare_snapshots(cluster: VaultCluster, tmp_path: Path) -> None:
     old = take_snapshot(cluster, store := tmp_path / "store")
     cluster.client().sys.create_or_update_policy("between-snapshots", 'path "none" { capabilities = ["deny"] }')
-    login = {"auth_method": "approle", "role_id": seeded.snapshot.role_id, "secret_id": seeded.snapshot.secret_id}
+    login = {"token": cluster.client().auth.token.create(num_uses=1)["auth"]["client_token"]}
     variables = {
         "vault_snapshot_ca_cert": str(cluster.ca_file),
         "vault_snapshot_auth": login,

@@ -19,7 +19,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import read_origin
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import Source
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import manifest as manifests
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
@@ -290,9 +290,8 @@ def take_snapshot(cluster: VaultCluster, directory: Path, *, manifest: bool = Tr
     write_private(file, response.content)
     info = verify_file(str(file))
     if manifest:
-        origin = read_origin(
-            VaultClient(Connection(leader.address, str(cluster.ca_file), proxies={}), cluster.root_token)
-        )
+        client = VaultClient(Connection(leader.address, str(cluster.ca_file), proxies={}), cluster.root_token)
+        origin = Source(client).complete_origin()
         manifests.write_manifest(file, info, origin, now)
     return file
 

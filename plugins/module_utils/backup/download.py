@@ -6,12 +6,13 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
-from ..base.errors import FileError, SnapshotCorruptError, SnapshotError, VaultConfigError
+from ..base.errors import Code, FileError, SnapshotCorruptError, SnapshotError, VaultConfigError, VaultError
 from ..base.files import explain, new_file
 from ..base.paths import make_directory
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
@@ -19,7 +20,8 @@ from ..snapshot.manifest import Manifest, Origin, remove_stale_manifest, write_m
 from ..vault.audit import read_declared_devices
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name
-from ..vault.health import read_health
+from ..vault.failures import check_raft
+from ..vault.health import read_autopilot, read_health
 from ..vault.products import detect_product, has_declarative_audit
 from ..vault.survey import Survey
 from .dependencies import read_dependencies
@@ -49,27 +51,86 @@ class SnapshotFile:
     reused: bool
 
 
-def read_origin(leader: VaultClient) -> Origin:
-    """Return the metadata of the cluster, from its leader. Raises VaultConfigError for a replication secondary."""
-    health = read_health(leader)
-    if health.replication_problem:
-        raise VaultConfigError(f"Cannot take a snapshot: {health.replication_problem}")
-    autopilot = health.autopilot or {}
-    # The listener may redact the version, but autopilot reports it.
-    versions = [server["version"] for server in autopilot.get("servers", []) if server["id"] == autopilot["leader"]]
-    version = health.version or next(iter(versions), None)
-    seal_type = (health.seal or {}).get("type")
-    product = health.product or detect_product(version, {})
-    audit_devices = read_declared_devices(leader) if has_declarative_audit(product, version) else None
-    return Origin(
-        read_cluster_name(leader, health),
-        health.cluster_id,
-        version,
-        seal_type,
-        leader.connection.url,
-        product=product,
-        audit_stanzas=audit_devices,
-    )
+class Source:
+    """The leader that a snapshot is taken from.
+
+    The download is the first request that uses the token, because the token may have only one use.
+
+    Attributes:
+        origin: the metadata of the cluster that is known so far.
+
+    Raises:
+        VaultConfigError: the cluster is a replication secondary, or does not use Raft.
+    """
+
+    def __init__(self, leader: VaultClient, seal_key_id: str | None = None) -> None:
+        self.leader, url = leader, leader.connection.url
+        self._health = health = read_health(leader, use_token=False)
+        if health.replication_problem:
+            raise VaultConfigError(f"Cannot take a snapshot: {health.replication_problem}")
+        check_raft("take a snapshot", url, health.storage_type)
+        self.origin = Origin(
+            health.cluster_name,
+            health.cluster_id,
+            health.version,
+            (health.seal or {}).get("type"),
+            url,
+            product=health.product,
+            seal_key_id=seal_key_id,
+        )
+
+    @contextmanager
+    def download(self, first_byte_timeout: float) -> Iterator[Download]:
+        """Start the download, and settle the cluster name in `origin`. Raises VaultError."""
+        with self.leader.download(SNAPSHOT_API, first_byte_timeout) as chunks:
+            self.origin = replace(self.origin, cluster_name=read_cluster_name(self.leader, self._health))
+            yield Download(chunks, self.origin, bool((self._health.seal or {}).get("recovery_seal")))
+
+    def complete_origin(self) -> Origin:
+        """Add the metadata that needs the token to `origin`, as far as the token can still read it."""
+        version, audit_stanzas = self.origin.vault_version, None
+        if not version and (autopilot := read_autopilot(self.leader)):
+            # The listener may redact the version, but autopilot reports it.
+            version = next((one["version"] for one in autopilot["servers"] if one["id"] == autopilot["leader"]), None)
+        product = self.origin.product or detect_product(version, {})
+        with suppress(VaultError):
+            audit_stanzas = read_declared_devices(self.leader) if has_declarative_audit(product, version) else None
+        self.origin = replace(self.origin, vault_version=version, product=product, audit_stanzas=audit_stanzas)
+        return self.origin
+
+
+@dataclass(frozen=True)
+class Download:
+    """A snapshot that the leader has begun to send."""
+
+    chunks: Iterator[bytes]
+    origin: Origin
+    auto_unseal: bool
+
+    def verify(self, write: Callable[[bytes], object]) -> SnapshotInfo:
+        """Pass each chunk to `write`, and verify the snapshot. Raises SnapshotCorruptError and VaultError."""
+        reader, has_ended = SnapshotReader(), False
+        try:
+            for chunk in self.chunks:
+                reader.feed(chunk)
+                write(chunk)
+            has_ended = True
+            return reader.finish()
+        except SnapshotCorruptError as error:
+            # The seal encrypts the last file of the archive. If it cannot, the server ends its response with HTTP 200
+            # and without the buffered data (Vault 1.21.0 and OpenBao 2.7.2). A lost connection is another error.
+            is_seal = has_ended and self.auto_unseal and self.origin.seal_type != "static"
+            advice = (
+                f"The likely cause is the {self.origin.seal_type or 'auto-unseal'} seal: the leader ends a snapshot "
+                "early if it cannot use the seal's key. Check the seal's token or credentials, its key, and the "
+                "leader's log. Do not restart Vault before the seal works, because the node would stay sealed."
+                if is_seal
+                else "Check the leader's log around this time, then run this again."
+            )
+            raise SnapshotCorruptError(
+                f"The snapshot from {self.origin.node} is incomplete or damaged: {error}. It was deleted. "
+                f"Existing snapshots are unchanged. {advice}"
+            ).with_code(Code.SEAL_FAILED if is_seal else None) from error
 
 
 def file_name(origin: Origin, taken_at: datetime) -> str:
@@ -121,24 +182,14 @@ def take_snapshot(
         SnapshotCorruptError: the snapshot is incomplete or invalid.
         FileError: the file cannot be written.
     """
-    leader = client.for_leader()
-    origin = read_origin(leader)
+    source = Source(client.for_leader())
     started, taken_at = monotonic(), now()
-    path = dest / file_name(origin, taken_at) if dest.is_dir() else dest
-    reader = SnapshotReader()
-    try:
-        with leader.download(SNAPSHOT_API, first_byte_timeout) as chunks, new_file(path) as file:
-            for chunk in chunks:
-                file.write(chunk)
-                reader.feed(chunk)
-            info = reader.finish()
+    with source.download(first_byte_timeout) as download:
+        path = dest / file_name(source.origin, taken_at) if dest.is_dir() else dest
+        with new_file(path) as file:
+            info = download.verify(file.write)
             remove_stale_manifest(path, file)
-    except SnapshotCorruptError as error:
-        raise SnapshotCorruptError(
-            f"The snapshot from {leader.connection.url} is incomplete or damaged: {error}. It was deleted. Existing "
-            "snapshots are unchanged. Check the leader's log around this time, then run this again."
-        ) from error
-    origin = replace(origin, dependencies=read_dependencies(Survey(leader), info.passport))
+    origin = replace(source.complete_origin(), dependencies=read_dependencies(Survey(source.leader), info.passport))
     try:
         manifest = write_manifest(path, info, origin, taken_at)
     except FileError as error:

@@ -38,7 +38,7 @@ from ..vault.survey import Survey
 from . import metrics, take
 from .catalog import MAX_CLOCK_SKEW
 from .dependencies import read_dependencies
-from .download import read_origin
+from .download import Source
 from .settings import Settings
 from .state import State, load, save
 from .take import Upload
@@ -223,18 +223,16 @@ class _Run:
             return
         auth.authenticate(client, self.settings.vault, self.environ)
         try:
-            leader_client = client.for_leader()
+            source = Source(client.for_leader(), self.settings.seal_key_id)
             if check:
                 self._set_result(None)
                 return
-            origin = replace(read_origin(leader_client), seal_key_id=self.settings.seal_key_id)
             snapshot = take.store_snapshot(
-                leader_client,
-                origin,
+                source,
                 self.uploads,
                 self.started,
                 self.settings.first_byte_timeout,
-                partial(self._build_manifest, leader_client, origin),
+                partial(self._build_manifest, source),
                 self.state.read_back_is_due(self.settings.read_back_every),
             )
         finally:
@@ -248,7 +246,8 @@ class _Run:
                     own_names = set(self.state.own_snapshots[upload.label])
                     newest = set(self.state.own_generations[upload.label].values())
                     forget = partial(self._forget, upload.label)
-                    upload.maintain(partial(upload.prune, self.started, origin.cluster_id, own_names, forget, newest))
+                    cluster_id = source.origin.cluster_id
+                    upload.maintain(partial(upload.prune, self.started, cluster_id, own_names, forget, newest))
                 upload.maintain(upload.report_generations)
 
     def _remember(self) -> None:
@@ -270,11 +269,10 @@ class _Run:
             with suppress(FileError):
                 save(self.settings.state_directory, self.state)
 
-    def _build_manifest(
-        self, leader: VaultClient, origin: Origin, name: str, info: SnapshotInfo, taken_at: datetime
-    ) -> Manifest:
-        # Send these requests after the download, so that they cannot use up the download's rate limit quota.
-        dependencies = read_dependencies(Survey(leader), info.passport, self.settings.recovery_role)
+    def _build_manifest(self, source: Source, name: str, info: SnapshotInfo, taken_at: datetime) -> Manifest:
+        # Send these requests after the download, so that they cannot use up its token or its rate limit quota.
+        origin = source.complete_origin()
+        dependencies = read_dependencies(Survey(source.leader), info.passport, self.settings.recovery_role)
         # Do not warn about unreadable mounts, because a recovery can list them itself. Do not warn about unreadable
         # audit devices if the snapshot has no audit salt, because the cluster then has no audit devices.
         unneeded = {"mounts"} if "audit" in info.key_counts else {"mounts", "audit_devices"}

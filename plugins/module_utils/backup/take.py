@@ -20,17 +20,16 @@ from datetime import datetime, timedelta, timezone
 from functools import partial
 from typing import Any
 
-from ..base.errors import FileError, ManifestError, RefusedError, SnapshotCorruptError, SnapshotError, StoreError
+from ..base.errors import FileError, ManifestError, RefusedError, SnapshotError, StoreError
 from ..net.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
-from ..snapshot.manifest import Manifest, Origin
+from ..snapshot.manifest import Manifest
 from ..snapshot.names import cluster_in_name
 from ..snapshot.passport import get_passport
 from ..stores.base import Store, StoredSnapshot
 from ..stores.encrypted import EncryptedStore
-from ..vault.client import VaultClient
 from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
-from .download import SNAPSHOT_API, file_name
+from .download import Source, file_name
 from .generations import MAX_REPORTED, describe_previous, read_generations
 from .pruning import delete_snapshots, select_expired
 from .settings import Destination
@@ -385,8 +384,7 @@ class VerifiedSnapshot:
 
 
 def store_snapshot(
-    leader: VaultClient,
-    origin: Origin,
+    source: Source,
     uploads: Sequence[Upload],
     taken_at: datetime,
     first_byte_timeout: float,
@@ -407,20 +405,21 @@ def store_snapshot(
         FileError: all destinations have failed.
         In each case, no destination keeps the snapshot.
     """
+    running = [upload for upload in uploads if upload.problem is None]
+    if not running:
+        raise StoreError(f"Cannot take a snapshot: all destinations have failed. {format_problems(uploads)}")
     used_names = {entry.name for upload in uploads for entry in upload.entries}
     taken_at = taken_at.astimezone(timezone.utc).replace(microsecond=0)
     # Files in one destination must not move the snapshot to another day in the other destinations.
     limit = taken_at + timedelta(seconds=5)
-    while taken_at < limit and file_name(origin, taken_at) in used_names:
-        taken_at += timedelta(seconds=1)
-    name = file_name(origin, taken_at)
-    running = [upload for upload in uploads if upload.problem is None]
-    if not running:
-        raise StoreError(f"Cannot take a snapshot: all destinations have failed. {format_problems(uploads)}")
-    for upload in running:
-        upload.start(name, read_back)
     try:
-        info = _stream(leader, running, first_byte_timeout)
+        with source.download(first_byte_timeout) as download:
+            while taken_at < limit and file_name(source.origin, taken_at) in used_names:
+                taken_at += timedelta(seconds=1)
+            name = file_name(source.origin, taken_at)
+            for upload in running:
+                upload.start(name, read_back)
+            info = download.verify(partial(_distribute, running))
         manifest = describe(name, info, taken_at)
         for upload in running:
             upload.commit(manifest)
@@ -439,25 +438,12 @@ def store_snapshot(
     return VerifiedSnapshot(info, manifest)
 
 
-def _stream(leader: VaultClient, uploads: Sequence[Upload], first_byte_timeout: float) -> SnapshotInfo:
-    reader = SnapshotReader()
-    try:
-        with leader.download(SNAPSHOT_API, first_byte_timeout) as chunks:
-            for chunk in chunks:
-                reader.feed(chunk)
-                limit_pause = any(upload.destination.required and upload.alive for upload in uploads)
-                for upload in uploads:
-                    upload.put(chunk, limit_pause)
-                if not any(upload.alive for upload in uploads):
-                    raise StoreError(
-                        f"Cannot store the snapshot: all destinations have failed. {format_problems(uploads)}"
-                    )
-        return reader.finish()
-    except SnapshotCorruptError as error:
-        raise SnapshotCorruptError(
-            f"The snapshot from {leader.connection.url} is incomplete or damaged: {error}. It was deleted. Existing "
-            "snapshots are unchanged. Check the leader's log around this time, then run this again."
-        ) from error
+def _distribute(uploads: Sequence[Upload], chunk: bytes) -> None:
+    limit_pause = any(upload.destination.required and upload.alive for upload in uploads)
+    for upload in uploads:
+        upload.put(chunk, limit_pause)
+    if not any(upload.alive for upload in uploads):
+        raise StoreError(f"Cannot store the snapshot: all destinations have failed. {format_problems(uploads)}")
 
 
 def format_problems(uploads: Sequence[Upload]) -> str:

@@ -23,10 +23,12 @@ class Code(Enum):
     KEY_SHARE_REFUSED = "key_share_refused"
     LOGIN_REFUSED = "login_refused"
     MISSED_KEYS = "missed_keys"
+    NOT_RAFT = "not_raft"
     NOT_RESTORED = "not_restored"
     NOT_SERVING = "not_serving"
     OTHER_SEAL_KEY = "other_seal_key"
     REMOVED = "removed"
+    SEAL_FAILED = "seal_failed"
     SERVER_ERROR = "server_error"
 
 

@@ -12,7 +12,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-from ..base.errors import FileError, RecoveryError, VaultError
+from ..base.errors import Code, FileError, RecoveryError, VaultError
 from ..base.files import explain, read_json, read_regular
 from ..base.paths import rename
 from ..base.text import escape_line
@@ -21,6 +21,7 @@ from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.passport import get_passport
 from ..vault.client import VaultClient
 from ..vault.cluster import read_settled_cluster
+from ..vault.failures import describe_other_storage
 from ..vault.generate_root import is_allowed
 from ..vault.health import CANNOT_DECRYPT, NodeHealth
 from ..vault.operator import is_token_valid, unseal
@@ -106,7 +107,8 @@ def plan_recovery(
     decision = plan(inputs)
     if decision.problems:
         message = "Cannot recover this cluster:\n- " + "\n- ".join(decision.problems)
-        raise RecoveryError(name_product(message, decision.product))
+        lacks_raft = any(describe_other_storage("", (node["seal"] or {}).get("storage_type")) for node in inputs.nodes)
+        raise RecoveryError(name_product(message, decision.product)).with_code(Code.NOT_RAFT if lacks_raft else None)
     if decision.action == INITIALIZE and writes and not decision.set_aside:
         if root_token or (not owns_keys and init_file.exists()):
             archive_keys(init_file)

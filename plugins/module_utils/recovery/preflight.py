@@ -14,6 +14,7 @@ from ..snapshot.manifest import known_product, known_seal_type
 from ..snapshot.passport import get_passport
 from ..vault import generate_root
 from ..vault.cluster_name import choose_name
+from ..vault.failures import describe_other_storage
 from ..vault.health import NodeState
 from ..vault.products import common_product, parse_version, serves_reads_on_standby
 from .origin import FAILED, NOT_CHECKED, PASSED, REMOVED_BY_ORIGIN
@@ -192,9 +193,9 @@ def plan(inputs: PlanInputs) -> Plan:
     seals = [node["seal"] or {} for node in reachable]
     seal_types = {str(seal["type"]) for seal in seals if seal.get("type")}
     problems += [
-        f"{node['url']} uses the storage '{seal['storage_type']}', but a snapshot needs Raft. Change its storage."
+        problem
         for node, seal in zip(reachable, seals)
-        if seal.get("storage_type") not in (None, "", "raft")
+        if (problem := describe_other_storage(node["url"], seal.get("storage_type")))
     ]
     check(*check_seal(reachable, snapshot_seal))
     check(*check_space(inputs.free_bytes, inputs.snapshot.get("state_size")))

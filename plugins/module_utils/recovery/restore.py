@@ -32,6 +32,7 @@ from ..snapshot.manifest import known_product, read_manifest, verify
 from ..vault.audit import SERVER_CONFIG, read_declared_devices
 from ..vault.client import VaultClient
 from ..vault.cluster import read_settled_cluster, wait_for, wait_for_peers
+from ..vault.failures import check_raft
 from ..vault.health import NodeHealth, read_health
 from ..vault.join import join_empty_nodes
 from ..vault.products import VAULT, has_declarative_audit
@@ -93,7 +94,7 @@ def inspect_target(
         VaultError: there is no leader, or a request failed.
     """
     leader = _find_leader(client, nodes, sleep) if nodes else client.for_leader()
-    health = read_health(leader)
+    health = read_health(leader, use_token=False)
     if health.replication_problem:
         raise VaultConfigError(f"Cannot restore: {health.replication_problem}")
     if health.http_status != 200:
@@ -101,11 +102,7 @@ def inspect_target(
             f"Cannot restore: {leader.connection.url} is not the leader ({health.state or health.problem}). No "
             "snapshot was sent. Wait until the cluster has elected a leader, then run this again."
         )
-    storage = (health.seal or {}).get("storage_type")
-    if storage not in (None, "raft"):
-        raise VaultConfigError(
-            f"Cannot restore: {leader.connection.url} uses the storage '{storage}', not Raft. No snapshot was sent."
-        )
+    check_raft("restore", leader.connection.url, health.storage_type)
     if cluster_id is not None and health.cluster_id != cluster_id:
         raise VaultConfigError(
             f"Cannot restore: the leader {leader.connection.url} is in the cluster with the ID "
@@ -123,7 +120,7 @@ def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
     All nodes are checked, because any node can become the leader. A node is skipped if the token cannot read its
     configuration.
     """
-    health = read_health(nodes[0])
+    health = read_health(nodes[0], use_token=False)
     if not has_declarative_audit(health.product, health.version):
         return
     manifest = read_manifest(path) or {}
@@ -157,7 +154,8 @@ def _explain_seal_mismatch(target: NodeHealth) -> str:
         return " If the snapshot is from another cluster or has another seal, set force: true in the task."
     return (
         f" The node's {seal_type} seal cannot decrypt this snapshot, so forcing the restore does not help. No data was "
-        "changed. Start nodes with empty data directories and the source cluster's seal key, or use an escrow snapshot."
+        "changed. Check in the node's log that the seal can use its key. If it can, start nodes with empty data "
+        "directories and the source cluster's seal key, or use an escrow snapshot."
     )
 
 
@@ -301,7 +299,7 @@ def gather_peers(client: VaultClient, nodes: Sequence[VaultClient], cluster_id: 
     start_time = time.monotonic()
     with before_upload():
         # Nodes may join only the cluster that the caller has identified.
-        is_target = len(nodes) > 1 and cluster_id and read_health(client).cluster_id == cluster_id
+        is_target = len(nodes) > 1 and cluster_id and read_health(client, use_token=False).cluster_id == cluster_id
         problems = join_empty_nodes(client, nodes, timeout) if is_target else []
         try:
             wait_for_peers(client, len(nodes), timeout)

@@ -35,7 +35,16 @@ from ..base.errors import (
 from ..base.untrusted import DataError, limit_response, restrict_session
 from ..net.deadline import convert_parser_errors, finish_in_time, require_progress
 from .connection import Connection
-from .failures import describe_proxy, from_exception, from_response, is_transient, send_with_backoff
+from .failures import (
+    check_raft,
+    describe_proxy,
+    from_exception,
+    from_response,
+    is_redirect_to_itself,
+    is_transient,
+    may_lack_raft,
+    send_with_backoff,
+)
 from .products import ROOT_NAMESPACE_PATH
 from .responses import check_leader_address, get_size_limit, invalid_response_error, parse_body
 from .route import Route
@@ -55,6 +64,8 @@ else:
     HVAC_IMPORT_ERROR = None
 
 SAFE_METHODS = frozenset({"GET", "HEAD", "LIST"})
+BALANCER_TRIES = 30
+"""Requests to send to a load balancer until one reaches the active node. A standby processes none of them."""
 UPLOAD_STALL_TIMEOUT = 60.0
 """Timeout in seconds for a stalled upload. urllib3 applies the connection timeout while it sends a body."""
 
@@ -169,6 +180,8 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
             send = partial(convert_parser_errors, send)
         else:
             send = partial(finish_in_time, send, max(timeout) if isinstance(timeout, tuple) else timeout)
+        if method in SAFE_METHODS and raise_exception:
+            send = partial(self._send_to_active_node, send)
         if self._retries:
             send = partial(send_with_backoff, send, self._sleep, kwargs.get("data"))
         attempt = 0
@@ -190,11 +203,30 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
                 if response.status_code < 300 or not raise_exception:
                     return response
                 error = from_response(response, method, self.endpoint, url)
+                if may_lack_raft(error, url):
+                    check_raft(f"use {url.removeprefix('/v1/')}", self.base_uri, self._read_storage_type())
                 # 412: the node lags behind. 429 and 502-504: the node is overloaded, or an election is in progress.
                 repeatable = method in SAFE_METHODS and response.status_code in (412, 429, 502, 503, 504)
                 if retries_left <= 0 or not repeatable or isinstance(error, (VaultSealedError, VaultRateLimitError)):
                     raise error
             self._sleep(min(0.2 * 2**attempt, 5.0))
+
+    def _send_to_active_node(self, send: Callable[[], requests.Response]) -> requests.Response:
+        """Repeat a request while a load balancer passes it to a standby that redirects to the load balancer."""
+        for _attempt in range(BALANCER_TRIES - 1):
+            response = send()
+            if not is_redirect_to_itself(response, self.base_uri):
+                return response
+            # A TCP load balancer chooses another node only for a new connection.
+            response.close()
+            self.session.close()
+        return send()
+
+    def _read_storage_type(self) -> Optional[str]:
+        with suppress(VaultError):
+            status = self.request("GET", "/v1/sys/seal-status")
+            return status.get("storage_type") if isinstance(status, dict) else None
+        return None
 
     def request(
         self,
@@ -307,8 +339,8 @@ class VaultClient:
         address = str(leader.get("leader_address") or "") or self.leader_from_redirect()
         if not address:
             raise VaultUnreachableError(
-                f"{self.connection.url} reports no leader: an election is in progress, or the cluster has lost its "
-                "quorum. If this persists, check how many nodes are running, and read their logs."
+                f"{self.connection.url} reports no leader. Wait for an election. "
+                "If this persists, check how many nodes are running, and read their logs."
             )
         # In Kubernetes, the advertised address is the IP address of a pod, which is only valid inside the cluster.
         for url in self._transport.route.list_nodes():

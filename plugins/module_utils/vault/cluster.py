@@ -21,6 +21,7 @@ from ..base.errors import (
     VaultUnreachableError,
 )
 from .client import VaultClient
+from .failures import check_raft
 from .health import CANNOT_DECRYPT, PERMANENT_NON_VOTERS, Autopilot, NodeHealth, read_autopilot, read_health, read_peers
 
 GOALS = ("reachable", "unsealed", "serving", "redundant")
@@ -243,6 +244,8 @@ def wait_for(
         state = read_cluster(clients, goal).check_config()
         if not state.waiting_for:
             return state
+        for node in state.nodes if goal == "redundant" and state.autopilot is None else ():
+            check_raft("check the fault tolerance", node.url, node.storage_type)
         elapsed, stale = monotonic() - start_time, _has_stale_node(state)
         if elapsed >= timeout or (elapsed >= KEY_RELOAD_TIMEOUT and stale):
             advice = "Read the logs of these nodes, fix the cause, and run this again."

@@ -64,7 +64,9 @@ def read_cluster_name(client: VaultClient, health: NodeHealth) -> str | None:
 
 def _list_other_nodes(client: VaultClient, health: NodeHealth) -> set[str]:
     try:
-        response = VaultClient(replace(client.connection, namespace=None), client.token).request("GET", "sys/ha-status")
+        # A download may be waiting, so this request must not take long either.
+        connection = replace(client.connection, namespace=None, timeout=2.0, connect_timeout=2.0, retries=0)
+        response = VaultClient(connection, client.token).request("GET", "sys/ha-status")
         data = response.get("data") or response
         check_types(data, {"nodes": [{"api_address": str}]})
     except (VaultError, DataError):

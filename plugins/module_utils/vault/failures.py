@@ -16,6 +16,7 @@ from typing import Any, Union
 from urllib.parse import urlsplit
 
 from ..base.errors import (
+    Code,
     VaultApiError,
     VaultAuthError,
     VaultConfigError,
@@ -48,6 +49,7 @@ NO_BACKEND = "backend is nil"
 """Part of the error for a mount whose plugin could not be started."""
 
 _MAX_ERROR_LENGTH = 65536
+_NO_RAFT = re.compile(r"unsupported path|no handler for route|raft (storage is|backend) not in use")
 _CLIENT_CERTIFICATE_ALERT = r"_ALERT_(?:CERTIFICATE_|BAD_CERTIFICATE|UNSUPPORTED_CERTIFICATE|UNKNOWN_CA)"
 _CREDENTIALS = re.compile(r"(?:(?<=://)|^(?!\w+://)).*@", re.DOTALL)
 
@@ -165,7 +167,7 @@ def from_exception(
         ), True
     if any(isinstance(cause, ConnectionRefusedError) for cause in causes):
         return VaultUnreachableError(
-            f"{label}: connection refused. Vault is not running there, or listens on another port."
+            f"{label}: connection refused. Check that Vault is running there, and listens on this port."
         ), True
     if any(isinstance(cause, urllib3_exceptions.NewConnectionError) for cause in causes):
         return VaultUnreachableError(
@@ -179,15 +181,16 @@ def from_exception(
     # The connection timeout applies to the TLS handshake, although the `requests` library reports a read timeout.
     if "handshake operation timed out" in texts:
         return VaultUnreachableError(
-            f"{label}: connected, but no TLS handshake within {connect:g} s. The server is hung, or does not use TLS "
-            "on this port."
+            f"{label}: connected, but no TLS handshake within {connect:g} s. Check that the server is running "
+            "normally, and uses TLS on this port."
         ), True
     if slow := next((cause for cause in causes if isinstance(cause, SlowResponseError)), None):
         return VaultUnreachableError(f"{label}: {slow}. Check the server and each proxy in front of it."), False
     if any(_is_timeout(cause) for cause in causes):
         return VaultUnreachableError(
-            f"{label}: connected, but no response within {read:g} s. The server is hung or overloaded. If it is only "
-            "slow, try again. If you call the module directly, you can increase its timeout option."
+            f"{label}: connected, but no response within {read:g} s. Check the server's load and log, and "
+            "its access to the seal's key. If it is only slow, try again. "
+            "If you call the module directly, you can increase its timeout option."
         ), False
     return VaultUnreachableError(
         f"{label}: the connection was lost ({_get_root_cause(causes)}). Check the server's log around this time."
@@ -220,7 +223,38 @@ def _explain_sealed(label: str, message: str) -> VaultError:
             f"{label}: the namespace has its own seal and is sealed. Run 'bao namespace unseal NAME' with the "
             "namespace's key shares, then run this again."
         )
-    return VaultSealedError(f"{label}: Vault is sealed. Unseal the node, or restore access to its KMS key.")
+    return VaultSealedError(f"{label}: Vault is sealed. Unseal the node. With auto-unseal, read its log for the cause.")
+
+
+def describe_other_storage(url: str, storage_type: str | None) -> str | None:
+    """Return the problem of a node with this ``storage_type`` in sys/seal-status. None for Raft, or if it is unknown.
+
+    A node that has Raft only as ``ha_storage`` reports its other storage (Vault 1.21.0 and OpenBao 2.7.2).
+    """
+    if storage_type in (None, "", "raft"):
+        return None
+    return (
+        f"{url} uses the storage '{storage_type}', not Raft. Snapshots and recoveries need Raft in the storage stanza, "
+        "not only in ha_storage. Move the data to Raft with 'vault operator migrate', or use the backup tools of that "
+        "storage."
+    )
+
+
+def check_raft(action: str, url: str, storage_type: str | None) -> None:
+    """Raise VaultConfigError with Code.NOT_RAFT if the node reports another storage than Raft."""
+    if problem := describe_other_storage(url, storage_type):
+        raise VaultConfigError(f"Cannot {action}: {problem}").with_code(Code.NOT_RAFT)
+
+
+def may_lack_raft(error: VaultError, path: str) -> bool:
+    """Return whether a node without Raft gives this response. So does a version that lacks the endpoint."""
+    is_raft_request = path.startswith("/v1/sys/storage/raft/") and isinstance(error, VaultApiError)
+    return is_raft_request and bool(_NO_RAFT.search(str(error)))
+
+
+def is_redirect_to_itself(response: Response, url: str) -> bool:
+    """Return whether a standby names the requested address as its leader's, as it does behind a load balancer."""
+    return response.status_code == 307 and response.headers.get("Location", "").startswith(f"{url.rstrip('/')}/v1/")
 
 
 def from_response(response: Response, method: str, base: str, path: str) -> VaultError:
@@ -249,7 +283,7 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
         return VaultApiError(
             f"{label}: redirected (HTTP {status}) to {location}. The client does "
             "not follow redirects, because it would send the token to another server. If that node belongs to your "
-            "cluster, use its address.",
+            "cluster, use its address. If that is the address of a load balancer, use the active node's own address.",
             status,
             errors,
         )
@@ -263,12 +297,12 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
     if status == 403:
         if "invalid token" in message or "bad token" in message:
             return VaultAuthError(
-                f"{label}: the token is not valid (HTTP 403: {message}). It is mistyped, expired, revoked, or from "
-                "another cluster. Log in again."
+                f"{label}: the token is not valid (HTTP 403: {message}). Vault does not report why. Check that "
+                "the token is from this cluster, has not expired, and has uses left, or log in again."
             )
         return VaultPermissionError(
-            f"{label}: permission denied (HTTP 403: {message}). The token's policies do not allow this, or the token "
-            "is expired or invalid."
+            f"{label}: permission denied (HTTP 403: {message}). Check that the token's policies allow this, and "
+            "that the token is valid and has uses left."
         )
     return _from_other_response(label, status, message, errors, response.headers.get("Retry-After"))
 
@@ -289,8 +323,7 @@ def _from_other_response(
     if "active cluster node not found" in message or "node not active" in message:
         return VaultUnreachableError(
             f"{label}: the node has no leader (HTTP {status}: {message}). "
-            "An election is in progress, or the cluster has "
-            "lost its quorum."
+            "Wait for an election. If this persists, check that a majority of the nodes is running and unsealed."
         )
     return VaultApiError(f"{label}: HTTP {status}: {message}.", status, errors)
 

@@ -136,14 +136,20 @@ class NodeHealth:
         # The listener of the active node may redact its own address.
         return self.http_status == 200 or (self.http_status in SERVING and bool(self.leader_address))
 
+    @property
+    def storage_type(self) -> Optional[str]:
+        """Type of the storage stanza, such as ``raft`` or ``consul``."""
+        return (self.seal or {}).get("storage_type")
+
     def to_dict(self) -> NodeState:
         """Return the state as a module result."""
         return cast("NodeState", {**asdict(self), "serving": self.serving})
 
 
-def read_health(client: VaultClient) -> NodeHealth:
+def read_health(client: VaultClient, use_token: bool = True) -> NodeHealth:
     """Read all state that a node returns without a token. If the client has a token, also read autopilot.
 
+    Without `use_token`, autopilot is not read, so a token with a limited number of uses loses none.
     Does not raise an error if the node is down, sealed or not initialized.
 
     Raises:
@@ -208,7 +214,7 @@ def read_health(client: VaultClient) -> NodeHealth:
         raft_committed_index=leader.get("raft_committed_index"),
         raft_applied_index=leader.get("raft_applied_index"),
         seal=_parse_seal_status(seal),
-        autopilot=read_autopilot(client) if client.token and status in SERVING else None,
+        autopilot=read_autopilot(client) if use_token and client.token and status in SERVING else None,
     )
 
 

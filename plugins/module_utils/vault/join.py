@@ -8,10 +8,11 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ..base.errors import VaultError
+from ..base.errors import VaultConfigError, VaultError, VaultUnreachableError
 from ..base.files import read_regular
 from ..base.untrusted import MAX_BYTES
 from .client import VaultClient
@@ -96,11 +97,32 @@ def _is_empty(node: VaultClient) -> bool:
     return False
 
 
+def _is_shared(leader: VaultClient, address: str, own: dict[str, Any]) -> bool:
+    """Return whether another server answers at the leader's advertised address, as it does behind a load balancer.
+
+    A join request for that address could reach an empty node, or another cluster.
+    """
+    if address.rstrip("/") == leader.connection.url.rstrip("/") or leader.connection.kubernetes:
+        return False
+    try:
+        probe = replace(leader.connection, url=address, timeout=2.0, connect_timeout=2.0, retries=0)
+        # Each client has its own connection, for which a load balancer chooses a node.
+        answers = [VaultClient(probe).request("GET", "sys/leader") for _attempt in range(3)]
+    except (VaultUnreachableError, VaultConfigError):
+        return False
+    except VaultError:
+        return True
+    return any(
+        answer.get(name) != own.get(name) for answer in answers for name in ("is_self", "leader_cluster_address")
+    )
+
+
 def _describe_leader(leader: VaultClient) -> dict[str, str]:
     connection = leader.connection
     # The nodes may not reach the leader at the address that the controller uses.
     own = leader.request("GET", "sys/leader")
-    body = {"leader_api_addr": str((own.get("is_self") and own.get("leader_address")) or connection.url)}
+    address = str((own.get("is_self") and own.get("leader_address")) or connection.url)
+    body = {"leader_api_addr": connection.url if _is_shared(leader, address, own) else address}
     if connection.ca_cert and Path(connection.ca_cert).is_file():
         body["leader_ca_cert"] = read_regular(Path(connection.ca_cert).resolve(), MAX_BYTES).decode("ascii", "ignore")
     if connection.tls_server_name:

@@ -217,11 +217,14 @@ def step_down(
     # If a listener redacts addresses, only a redirect reveals the leader's address. The redirect may briefly point to
     # the old leader.
     old_leader = client.connection.url
+    # If api_addr is a load balancer, only the cluster address differs between the nodes.
+    old_cluster_address = client.request("GET", "sys/leader").get("leader_cluster_address") or None
     client.request("PUT", "sys/step-down")
     deadline = monotonic() + timeout
     while True:
         response = client.request("GET", "sys/leader")
-        if not response.get("is_self"):
+        is_old = old_cluster_address and response.get("leader_cluster_address") == old_cluster_address
+        if not (response.get("is_self") or is_old):
             address = str(response.get("leader_address") or "") or client.leader_from_redirect()
             if address and address.rstrip("/") != old_leader.rstrip("/"):
                 return address
@@ -266,6 +269,8 @@ def promote(
                     client.request("POST", "sys/storage/raft/promote", json={"server_id": name})
                     promoted.append(name)
             except VaultError as error:
+                if error.cause is Code.NOT_RAFT:
+                    raise
                 if "server is not a non-voter" in str(error):
                     continue
                 commands = "; ".join(f"bao operator raft promote {other}" for other in listed if other not in promoted)

@@ -12,6 +12,7 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import take
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import Download
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin
 from unit.backup.test_fetch import make_snapshot
@@ -29,8 +30,9 @@ def release(monkeypatch: pytest.MonkeyPatch) -> Iterator[threading.Event]:
 def store_everywhere(*uploads: take.Upload) -> None:
     data = make_snapshot(1)
     chunks = [data[start : start + 4] for start in range(0, len(data), 4)]
-    leader = Mock(download=Mock(return_value=nullcontext(chunks)))
-    take.store_snapshot(leader, Origin("prod"), uploads, NOW, 1, Mock(return_value={"sha256": "0"}), False)
+    download = Download(iter(chunks), Origin("prod"), auto_unseal=False)
+    source = Mock(origin=download.origin, download=Mock(return_value=nullcontext(download)))
+    take.store_snapshot(source, uploads, NOW, 1, Mock(return_value={"sha256": "0"}), False)
 
 
 @pytest.mark.parametrize("step", ["on_write", "checksum"])

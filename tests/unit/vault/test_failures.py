@@ -140,7 +140,7 @@ EXCEPTIONS = {
     ),
     "bad address": (requests.exceptions.InvalidURL("bad"), CONFIG, "the address is not valid", True, True),
     "name": (make_dns_error(), UNREACHABLE, "cannot be resolved. Check DNS", True, True),
-    "refused": (refused(), UNREACHABLE, "connection refused. Vault is not running there", True, True),
+    "refused": (refused(), UNREACHABLE, "connection refused", True, True),
     "proxy": (make_proxy_error(), UNREACHABLE, "connection refused", True, True),
     "no route": (
         make_new_connection_error(OSError(113, "No route to host")),
@@ -248,13 +248,13 @@ ANSWERS = {
     "token": (
         Answer(403, errors("2 errors occurred:\n\t* permission denied\n\t* invalid token\n\n")),
         vault_errors.VaultAuthError,
-        "not valid (HTTP 403: 2 errors occurred: * permission denied * invalid token). It is mistyped",
+        "not valid (HTTP 403: 2 errors occurred: * permission denied * invalid token).",
     ),
-    "token, older Vault": (Answer(403, errors("bad token")), vault_errors.VaultAuthError, "Log in again"),
+    "token, older Vault": (Answer(403, errors("bad token")), vault_errors.VaultAuthError, "HTTP 403: bad token"),
     "policy": (
         Answer(403, errors("permission denied")),
         vault_errors.VaultPermissionError,
-        "policies do not allow this",
+        "permission denied",
     ),
     "not initialized": (
         Answer(400, errors("Vault is not initialized")),

@@ -167,7 +167,15 @@ class TestStepDown:
         vault.on("GET", "sys/leader", {"is_self": False, "leader_address": OTHER})
         assert operator.step_down(vault.client(token="t"), 30, clock.sleep, clock.monotonic) == OTHER
         assert len(vault.sent("PUT", "sys/step-down")) == 1
-        assert len(clock.slept) == 2
+        assert len(clock.slept) == 1
+
+    def test_waits_for_another_node_if_all_advertise_a_load_balancer(self, vault: FakeVault) -> None:
+        clock = Clock()
+        vault.on("PUT", "sys/step-down", status=204)
+        for is_self, node in ((True, "one"), (False, "one"), (False, "two")):
+            vault.on("GET", "sys/leader", {"is_self": is_self, "leader_address": OTHER, "leader_cluster_address": node})
+        operator.step_down(vault.client(token="t"), 30, clock.sleep, clock.monotonic)
+        assert len(vault.sent("GET", "sys/leader")) == 3
 
     def test_fails_if_no_node_becomes_the_leader(self, vault: FakeVault) -> None:
         clock = Clock()

@@ -126,7 +126,7 @@ class TestNotReadable:
             ),
             (200, {"data": {"data": None, "metadata": {"version": 1}}}, "has no fields: it is deleted or empty"),
             (200, {"data": {"data": {}, "metadata": {"version": 1}}}, "has no fields"),
-            (403, errors("permission denied"), "policies do not allow this"),
+            (403, errors("permission denied"), "permission denied"),
             (500, errors("disk on fire"), "HTTP 500: disk on fire"),
         ],
     )

@@ -12,6 +12,7 @@ from typing import Any
 from ...base.errors import QuorumError
 from ...vault.client import VaultClient
 from ...vault.cluster import read_cluster
+from ...vault.failures import check_raft
 from ...vault.generate_root import refusal_reason
 from ...vault.health import NodeState
 from ...vault.products import common_product, name_product
@@ -42,6 +43,10 @@ def check_quorum(
     product = common_product(health.product for health in statuses)
     nodes = [_make_node(report, health.to_dict()) for report, health in zip(reports, statuses)]
     recovery = plan(nodes, lost, earlier_plan or None, survivors_served)
+    # With Raft as ha_storage, a lost quorum can be recovered. In every other case, the storage is the real problem.
+    if not earlier_plan and (recovery.problems or recovery.action in (None, NOTHING)):
+        for health in statuses:
+            check_raft("recover the quorum", health.url, health.storage_type)
     refused = refusal_reason([node.health for node in nodes], None, generate_root_enabled)
     if recovery.action not in (None, NOTHING) and verify_with_key_shares and refused:
         recovery.problems.append(f"{refused} Nothing was changed.")
