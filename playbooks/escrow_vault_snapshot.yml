@@ -68,7 +68,7 @@
   gather_facts: false
   vars:
     __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
-    __vault_escrow_entered_shares: "{{ hostvars['localhost'].__vault_escrow_prompt.user_input | default('') | split }}"
+    __vault_escrow_entered_shares: "{{ hostvars['localhost'].__vault_escrow_prompt.user_input | default('') | custodes.security_dr.key_shares('the answer') }}"
     __vault_escrow_remote: "{{ inventory_hostname != 'localhost' }}"
     __vault_escrow_source: >-
       {{ [__vault_escrow_directory.path, __vault_escrow_snapshot.path | basename] | path_join if __vault_escrow_remote
@@ -114,7 +114,7 @@
           custodes.security_dr.vault_escrow_snapshot:
             snapshot: "{{ __vault_escrow_source }}"
             sha256: "{{ __vault_escrow_snapshot.sha256 }}"
-            key_shares: "{{ vault_escrow_key_shares | default(__vault_escrow_entered_shares, true) }}"
+            key_shares: "{{ vault_escrow_key_shares | default([]) | custodes.security_dr.key_shares('vault_escrow_key_shares') | default(__vault_escrow_entered_shares, true) }}"
             seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
             seal_options: "{{ vault_escrow_seal | default({}) }}"
             seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"

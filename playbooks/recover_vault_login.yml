@@ -59,7 +59,9 @@
         cert_auth_private_key: "{{ vault_recovery_auth.cert_auth_private_key | default(omit, true) }}"
         kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr.controller_kubeconfig | default(omit, true) }}"
         namespace: ""
-        key_shares: "{{ vault_recovery_key_shares | default(__vault_login_prompt.user_input | default('') | split, true) }}"
+        key_shares: >-
+          {{ vault_recovery_key_shares | default([]) | custodes.security_dr.key_shares('vault_recovery_key_shares')
+          or __vault_login_prompt.user_input | default('') | custodes.security_dr.key_shares('the answer') }}
         role: "{{ vault_login_role | default(omit) }}"
         policies: "{{ vault_login_policies | default(omit) }}"
         cancel_existing: "{{ vault_login_cancel | default(false) }}"

@@ -43,7 +43,8 @@
       {{ vault_secrets_directory | default('~/vault-secrets-recovery') | custodes.security_dr.controller_path if inventory_hostname == 'localhost'
       else vault_secrets_directory | default('~/vault-secrets-recovery') }}
     __vault_secrets_options: >-
-      {{ {'key_shares': __vault_secrets_shares.user_input | default('') | split} | combine(vault_secrets_vault | default({}), __vault_secrets_node) }}
+      {{ {'key_shares': __vault_secrets_shares.user_input | default('') | custodes.security_dr.key_shares('the answer')}
+      | combine(vault_secrets_vault | default({}), __vault_secrets_node) }}
     __vault_secrets_confirmation: "{{ vault_secrets_confirm | default(__vault_secrets_prompt.user_input) | default('') | string }}"
     __vault_secrets_grants: >-
       {{ vault_secrets_confirm_grants | default(__vault_secrets_answers.results | default([]) | selectattr('user_input', 'defined')

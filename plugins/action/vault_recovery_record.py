@@ -8,7 +8,6 @@ Only that process can tell which ansible-playbook holds the lock.
 
 from __future__ import annotations
 
-import re
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
@@ -17,8 +16,10 @@ from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import empty_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, hide_url
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock, process, report
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import describe_invalid_nodes
 
 STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]
 SPEC: dict[str, dict[str, Any]] = {
@@ -64,12 +65,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 ("state", "unlocked", ["holder"]),
             ],
         )[1]
+        options["nodes"] = [normalize_address(url) for url in options["nodes"] or ()]
         now = datetime.now(timezone.utc)
         writes = not self._task.check_mode
         recovery = process.Recovery(Path(options["directory"]).absolute(), writes)
         try:
             if options["state"] == "started":
-                _refuse_credentials(options["nodes"])
+                if problem := describe_invalid_nodes(options["nodes"], "nodes"):
+                    message = f"Cannot start the recovery: {problem} Nothing was changed."
+                    return {"failed": True, "msg": message, "error_type": RecoveryError.__name__}
                 return recovery.start(options["nodes"], now, options["lock_id"] or "")
             if options["state"] == "locked":
                 lock_args = [options[name] for name in ("holder", "nodes", "locks", "store", "force_unlock")]
@@ -93,12 +97,3 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return process.write_metrics(options["metrics_file"], result, now) if writes else result
         except (RecoveryError, FileError) as error:
             return {"failed": True, "msg": Redactor(options).text(str(error)), "error_type": type(error).__name__}
-
-
-def _refuse_credentials(nodes: list[str]) -> None:
-    # The Vault modules also refuse these addresses, but only after the journal and the locks have stored them.
-    if invalid := [hide_url(node) for node in nodes if re.search(r"@|[?#].", node)]:
-        raise RecoveryError(
-            f"Cannot start the recovery: these addresses have a user name, a password or a query string: "
-            f"{', '.join(invalid)}. Nothing was changed. Set the address of each node to https://HOST:PORT."
-        )

@@ -22,13 +22,15 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconf
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.context import Terminal, hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import (
     Host,
     Settings,
-    refuse_strings,
+    normalize_lists,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
     STORES_SPEC,
@@ -104,7 +106,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
 def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> Settings:
     """Return the settings from the role's variables and the inventory. Raises RecoveryError."""
-    refuse_strings(options)
+    options = clean_secrets(normalize_lists(options))
     options = {**options, **_read_stores(options)}
     for name, spec in _OPTIONS.items():
         if spec["type"] is SECONDS and options.get(name) is not None:
@@ -121,7 +123,9 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
     values = {name: value for name, value in result.validated_parameters.items() if value is not None}
     drill, store = values.pop("drill", None), values.get("store")
     values["store"], *values["other_stores"] = map(_convert_store, [store or {}, *values.get("other_stores", ())])
-    values["auth"] = {name: _convert_login(name, value) for name, value in values.get("auth", {}).items()}
+    values["auth"] = clean_secrets(
+        {name: _convert_login(name, value) for name, value in values.get("auth", {}).items()}
+    )
     values["tls_server_name"] = values.get("tls_server_name") or read_variable(os.environ, "TLS_SERVER_NAME") or ""
     snapshot = values.get("snapshot", "")
     is_path = "/" in snapshot or not (store or snapshot in ("latest", "previous"))
@@ -169,4 +173,4 @@ def _read_host(name: str, variables: Mapping[str, Any]) -> Host:
     seal = host.get("vault_server_seal_options") if host.get("vault_server_seal_type") == "transit" else None
     names = ("vault_api_addr", "vault_product", "vault_quorum_node_id")
     url, product, node_id = (str(host.get(variable) or "") for variable in names)
-    return Host(name, url.rstrip("/"), product, str((seal or {}).get("address") or ""), node_id)
+    return Host(name, normalize_address(url).rstrip("/"), product, str((seal or {}).get("address") or ""), node_id)

@@ -15,7 +15,8 @@ requirements:
 options:
   url:
     description:
-      - Address of a Vault node, with scheme and port.
+      - Address of a Vault node, with scheme and port. A path such as C(/ui) or C(/v1) is ignored, and a path prefix
+        of a reverse proxy is kept.
       - If not set, the module tries E(BAO_ADDR), then E(VAULT_ADDR).
     type: str
   ca_cert:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 DOCUMENTATION = r"""
@@ -45,8 +46,17 @@ def controller_path(path: str) -> str:
     if "://" in str(path):
         # An error about the missing file would show the credentials of the URL, in a form that no pattern recognizes.
         raise ValueError("Cannot use a URL as a path on the controller. Download the file, and use its path.")
-    resolved = Path(os.environ.get("PWD") or Path.cwd(), Path(str(path)).expanduser())
+    resolved = Path(_find_working_directory(), Path(str(path)).expanduser())
     return f"{resolved}/" if path.endswith("/") else str(resolved)
+
+
+def _find_working_directory() -> Path:
+    """Prefer $PWD, which keeps symbolic links as the operator typed them. Only a shell keeps it up to date."""
+    logical = Path(os.environ.get("PWD", ""))
+    with suppress(OSError):
+        if logical.is_absolute() and logical.samefile("."):
+            return logical
+    return Path.cwd()
 
 
 class FilterModule:

@@ -40,13 +40,14 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ansible.errors import AnsibleFilterError
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 
 
 def vault_ports(addresses: Iterable[str]) -> list[dict[str, Any]]:
     """Return the API port and the cluster port of each address."""
     found: list[dict[str, Any]] = []
     for address in addresses:
-        parts = urlsplit(address)
+        parts = urlsplit(normalize_address(address))
         if not parts.hostname:
             raise AnsibleFilterError(f"{address!r} is not a valid address of a Vault node. Use https://HOST:PORT.")
         ports = (parts.port, parts.port + 1) if parts.port else (80 if parts.scheme == "http" else 443, 8200, 8201)

@@ -19,7 +19,10 @@ from .base.errors import CustodesError
 from .base.module_options import empty_items, empty_options, find_yaml_mistakes
 from .base.redaction import Redactor, describe_options, list_values, mask_values
 from .base.renamed import with_earlier_keys
+from .base.secret_values import clean_secret, clean_secrets
 from .base.text import escape_message, escape_result
+from .net.addresses import normalize_address
+from .vault.key_shares import find_key_shares, parse_key_shares
 from .vault.products import variable_names
 
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on
@@ -107,6 +110,9 @@ HTTP_SPEC: dict[str, dict[str, Any]] = {
 }
 """Options of modules that query Prometheus, Alertmanager or its receivers, documented in doc_fragments/alerts.py."""
 
+_VAULT_ADDRESSES = ("url", "urls", "nodes", "origin_urls", "leader_url")
+"""Options that are addresses of nodes in every module that connects to Vault."""
+
 
 class _TaskOptions(AnsibleModule):  # type: ignore[misc]
     """Read the options into `params` exactly as the task set them, without defaults, fallbacks and conversions.
@@ -158,6 +164,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         self._refused = ""
         super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
         task_options = self._inspect_task_options()
+        self._normalize_options(vault)
         shown = mask_values(self._describe_options(), self.no_log_values)
         self.log(" ".join(["Invoked with", *(f"{name}={value}" for name, value in shown.items())]), shown)
         if message := empty_options(self.argument_spec, task_options) or empty_items(self.argument_spec, self.params):
@@ -192,6 +199,23 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         for mistake in find_yaml_mistakes(self.argument_spec, options):
             self.fail_json(msg=f"Cannot run the task: {mistake}. Nothing was changed.", error_type="OptionError")
         return options
+
+    def _normalize_options(self, vault: bool) -> None:
+        """Bring pasted secrets, key shares and addresses into their plain form. Fail if a key share is invalid."""
+        self.params.update(clean_secrets(self.params))
+        for name in _VAULT_ADDRESSES if vault else ():
+            if isinstance(value := self.params.get(name), str):
+                self.params[name] = normalize_address(value)
+            elif isinstance(value, list):
+                self.params[name] = [normalize_address(item) if isinstance(item, str) else item for item in value]
+        # Ansible masks only the values as the task set them.
+        self.no_log_values.update(list_values([*map(clean_secret, self.no_log_values)]))
+        if isinstance(shares := self.params.get("key_shares"), list):
+            self.no_log_values.update(list_values(find_key_shares(shares)))
+            try:
+                self.params["key_shares"] = parse_key_shares(shares)
+            except CustodesError as error:
+                self.fail_json(msg=str(error), error_type=type(error).__name__)
 
     def _describe_options(self) -> dict[str, Any]:
         return describe_options(self.argument_spec | self._private, self.params)

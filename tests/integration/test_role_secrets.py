@@ -124,6 +124,10 @@ def test_escrow_does_not_copy_from_a_shared_directory(tmp_path: Path) -> None:
     inventory = tmp_path / "inventory.yml"
     host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
     inventory.write_text(yaml.safe_dump({"all": {"hosts": {"escrow": host}}}))
-    variables = {"vault_escrow_snapshot": str(link), "vault_escrow_host": "escrow", "vault_escrow_key_shares": ["a"]}
+    variables = {
+        "vault_escrow_snapshot": str(link),
+        "vault_escrow_host": "escrow",
+        "vault_escrow_key_shares": ["ab" * 33],
+    }
     finished = Playbook(variables, tmp_path / "run", inventory, "playbooks/escrow_vault_snapshot.yml").run()
     assert "another user can write to its directory" in finished.flat_output, finished.output

@@ -163,9 +163,9 @@ class Playbook:
         command = [*ansible_playbook(), "-e", f"@{variables_file}"]
         if self.inventory is not None:
             command += ["-i", str(self.inventory)]
-        command += [*arguments, self.name]
+        command += [str(ROOT / word) if word.startswith("playbooks/") else word for word in (*arguments, self.name)]
         with log_file.open("wb") as log:
-            return Run(spawn(command, log, env=self.environment, cwd=ROOT), log_file, self.directory)
+            return Run(spawn(command, log, env=self.environment, cwd=self.cwd), log_file, self.directory)
 
     @cached_property
     def _home(self) -> Path:
@@ -173,6 +173,11 @@ class Playbook:
         home = self.directory.with_name(f"{self.directory.name}-home")
         home.mkdir(mode=0o700, parents=True, exist_ok=True)
         return home
+
+    @property
+    def cwd(self) -> Path:
+        """Working directory of the run. The playbooks resolve relative paths against it."""
+        return Path(self.env.get("PWD") or self._home)
 
     @property
     def environment(self) -> dict[str, str]:
@@ -183,6 +188,7 @@ class Playbook:
             "HOME": str(self._home),
             "PWD": str(self._home),
             "LANG": "C.UTF-8",
+            "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
             "ANSIBLE_HOME": str(self._home / ".ansible"),
             # Otherwise, Ansible prints the name of a task only at its end, which is too late for `wait_for_task`.
             "ANSIBLE_DISPLAY_SKIPPED_HOSTS": "true",

@@ -151,11 +151,11 @@ def _run(playbook: Playbook, variables: Path, output: BinaryIO | None, steps: _S
         "ANSIBLE_CALLBACK_PLUGINS": str(_CALLBACKS),
         "LAB_PROGRESS_FD": str(write_fd),
     }
-    command = [*ansible_playbook(), "-i", str(playbook.inventory), playbook.name, "-e", f"@{variables}"]
+    command = [*ansible_playbook(), "-i", str(playbook.inventory), str(ROOT / playbook.name), "-e", f"@{variables}"]
     try:
         status = subprocess.run(
             command,
-            cwd=ROOT,
+            cwd=playbook.cwd,
             # Ansible refuses to start with a non-blocking stdin.
             stdin=subprocess.DEVNULL,
             env=environment,

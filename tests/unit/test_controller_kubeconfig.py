@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconf
     [("a", "b", "/home/a"), (None, "b", "/home/b"), (None, "a:b", None), (None, "", None)],
 )
 def test_the_path_is_absolute(monkeypatch, given, variable, expected):
-    monkeypatch.setenv("PWD", "/home")
+    monkeypatch.chdir("/home")
     monkeypatch.setenv("KUBECONFIG", variable)
     assert controller_kubeconfig({"namespace": "n", "kubeconfig": given}) == {"namespace": "n", "kubeconfig": expected}
     assert controller_kubeconfig({}) == {}

@@ -79,7 +79,7 @@ def test_every_secret_option_is_hidden(path: Path, monkeypatch: pytest.MonkeyPat
     ("name", "options"),
     [
         ("vault_operator_init", {}),
-        ("vault_generate_root", {"key_shares": ["c2hhcmU="]}),
+        ("vault_generate_root", {"key_shares": ["ab" * 33]}),
         ("vault_secret_info", {"path": ["secret/x"], "values": True, "token": "hvs.t"}),
     ],
 )
@@ -96,7 +96,7 @@ def test_a_result_with_secrets_needs_no_log(
 def test_operator_error_fails_the_task_with_its_error_type(
     client: FakeVault, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    result = run("vault_unseal", capsys, url="vault-1:8200", key_shares=["x"])
+    result = run("vault_unseal", capsys, url="vault-1", key_shares=["ab" * 33])
     assert (result["failed"], result["error_type"]) == (True, "VaultConfigError")
 
 

@@ -20,6 +20,8 @@ from .directories import Directory, PathName, RefusedPathError, open_directory
 from .errors import FileError
 from .input_files import open_input
 from .paths import open_file, open_for_reading, open_private_directory, split
+from .secret_values import clean_secret
+from .text_files import decode_text
 from .untrusted import MAX_BYTES, load_json
 
 if TYPE_CHECKING:
@@ -123,7 +125,7 @@ def write_json(dest: Name, value: Mapping[str, Any]) -> None:
     """Replace `dest` with this JSON object. Raises FileError, also if `read_json` would reject the content."""
     data = (json.dumps(value, indent=2, sort_keys=True) + "\n").encode()
     try:
-        load_json(data, surrogates=True)
+        load_json(decode_text(data, "strict"), surrogates=True)
     except ValueError as error:
         raise FileError(f"Cannot write {dest}: the new content is invalid: {error}. The file is unchanged.") from error
     with new_file(dest) as file:
@@ -235,12 +237,12 @@ def _open_for_keys(directory: Directory, dest: Path) -> int:
     return handle
 
 
-def read_secret(path: Name) -> str:
-    """Return the stripped text of a file or of /dev/stdin. Raises OSError as `open_input` does."""
+def read_secret(path: Name, option: str = "") -> str:
+    """Return the secret in a file or in /dev/stdin, as `clean_secret` does. Raises OSError as `open_input` does."""
     with os.fdopen(open_input(path, allow_inherited=True), "rb") as file:
         data = read_at_most(file, MAX_SECRET_BYTES)
     try:
-        return data.decode().strip()
+        return clean_secret(decode_text(data, "strict"), option)
     except UnicodeDecodeError:
         # The original error quotes a byte of the secret.
         raise OSError(0, "it is not text") from None
@@ -304,7 +306,7 @@ def read_json(path: Name, max_bytes: int = MAX_BYTES, unique: bool = False) -> d
 def parse_json(data: bytes, source: Name, unique: bool = False) -> dict[str, Any]:
     """Parse a JSON object. Raises FileError with a message that names `source`."""
     try:
-        value = load_json(data, surrogates=True, unique=unique)
+        value = load_json(decode_text(data, "strict"), surrogates=True, unique=unique)
     except ValueError as error:
         raise damaged_file_error(source, str(error)) from error
     if not isinstance(value, dict):

@@ -111,7 +111,7 @@ def make_work_directory(path: Path, *, check_mode: bool = False) -> None:
     Raises:
         FileError: the directory cannot be created, or another user can change it.
     """
-    current = os.path.realpath(os.environ.get("PWD") or ".")
+    current = os.getcwd()
     is_shared = False
     try:
         if not check_mode:

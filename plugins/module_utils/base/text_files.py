@@ -35,3 +35,20 @@ def normalize_text(text: str) -> str:
     # A file that was converted twice has CR CR LF.
     text = text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace("\r", "\n")
     return text.lstrip("\ufeff").replace("\n\ufeff", "\n")
+
+
+def repair_text(text: str) -> str:
+    """Decode a file that was read as plain UTF-8, as Ansible's file lookup does. Other text stays unchanged."""
+    if "\0" in text:
+        # The lookup strips a final line break, which is half of a character in big-endian UTF-16.
+        return decode_text(text.encode(errors="surrogateescape")).rstrip("\ufffd")
+    return normalize_text(text) if "\ufeff" in text else text
+
+
+def decode_certificates(data: bytes) -> str:
+    """Return a certificate file as PEM in ASCII, without indentation. Windows exports a certificate as DER."""
+    if data.startswith(b"\x30\x82"):
+        import ssl  # noqa: PLC0415 - most runs of the agent do not need it
+
+        return ssl.DER_cert_to_PEM_cert(data)
+    return re.sub(r"(?m)^[ \t]+", "", decode_text(data).encode("ascii", "ignore").decode())

@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 from ..base.errors import FileError
 from ..base.files import explain, read_regular
+from ..base.text_files import decode_certificates
 from ..base.untrusted import MAX_BYTES
 from .settings import FAULT_TYPES, Json, Settings
 
@@ -53,7 +54,7 @@ def fault_options(part: str, settings: Settings) -> Json:
 def read_ca(file: str) -> str:
     """Return the content of a CA file on the controller. Raises FileError."""
     try:
-        return read_regular(Path(file), MAX_BYTES).decode(errors="replace")
+        return decode_certificates(read_regular(Path(file), MAX_BYTES))
     except OSError as error:
         raise FileError(f"Cannot read the CA file {file}: {explain(error)}.") from error
 

@@ -12,6 +12,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ..base.errors import DrillError
+from ..net.addresses import normalize_address
 from ..vault.addresses import spelled_as
 
 Json = dict[str, Any]
@@ -121,7 +122,7 @@ class Settings:
 
     def addresses(self, hosts: Sequence[str]) -> list[str]:
         """Return the API addresses of Vault nodes."""
-        return [self.of_host(host, "vault_api_addr") for host in hosts]
+        return [normalize_address(str(self.of_host(host, "vault_api_addr") or "")) for host in hosts]
 
 
 def check(settings: Settings, now: datetime) -> Json:

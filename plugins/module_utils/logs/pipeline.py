@@ -12,6 +12,7 @@ from typing import Any
 from ..base.errors import LogsError
 from ..base.module_options import list_unknown
 from ..base.redaction import find_inline_secrets, looks_like_token
+from ..base.secret_values import clean_secret
 from . import defaults, fluent_bit, kubernetes, listeners, preflight, rotation, s3, snippet
 from .formats import PARSERS_FILE
 from .inputs import UNIT
@@ -188,7 +189,7 @@ def _validate_secrets(secrets: Mapping[str, Any]) -> dict[str, str]:
     for name in secrets:
         if not _NAME.fullmatch(name):
             raise LogsError("The name of a secret is not a valid variable name: use letters, digits and _.")
-    return {name: str(value) for name, value in secrets.items() if value is not None}
+    return {name: clean_secret(str(value), "password") for name, value in secrets.items() if value is not None}
 
 
 def _list_token_variables(options: Mapping[str, Any]) -> list[str]:

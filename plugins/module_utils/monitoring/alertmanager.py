@@ -18,6 +18,7 @@ from urllib.parse import urlsplit
 from ..base.errors import AlertingError
 from ..base.module_options import list_unknown
 from ..base.redaction import looks_like_token
+from ..base.secret_values import clean_secret
 from .alertmanager_own import (
     HEARTBEAT_ALERTS,
     build_test_routes,
@@ -103,14 +104,15 @@ class Secrets:
                 f"{owner} uses the secret {name}, which does not exist. Defined secrets: {defined_names}."
             )
         value = self._values[name]
-        if not isinstance(value, str) or not value.strip():
+        value = clean_secret(value) if isinstance(value, str) else value
+        if not isinstance(value, str) or not value:
             raise AlertingError(f"{owner} needs the secret {name}, which is empty or not a string.")
-        if len(value.strip().splitlines()) > 1:
+        if len(value.splitlines()) > 1:
             # Fail now, because Alertmanager would report the line break only when it sends the next notification.
             raise AlertingError(
                 f"{owner} uses the secret {name}, which has more than one line. Remove the line breaks."
             )
-        return value.strip()
+        return value
 
 
 def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:

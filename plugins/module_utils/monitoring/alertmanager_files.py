@@ -66,8 +66,8 @@ class AlertmanagerServer:
         sleep: Callable[[float], None] = time.sleep,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
-        self.url = url.rstrip("/")
         self._http = Http(url, ca_cert or "", server_name="Alertmanager")
+        self.url = self._http.url
         self._startup_timeout = startup_timeout
         self._sleep = sleep
         self._monotonic = monotonic

@@ -18,6 +18,7 @@ from ..base.redaction import HIDDEN, hide_url
 from ..base.times import parse_timestamp
 from ..base.untrusted import DataError, load_json
 from ..net import http_api, transport
+from ..net.addresses import normalize_address
 from ..net.tls import create_tls_context
 
 Response = tuple[int, str]
@@ -70,6 +71,7 @@ class Http:
         max_bytes: int = _MAX_RESPONSE_BYTES,
         context: ssl.SSLContext | None = None,
     ) -> None:
+        url = normalize_address(url, server_name.lower())
         if not url.startswith(("http://", "https://")):
             raise AlertingError(
                 f"{url!r} is not a valid address for {server_name}: use http://HOST:PORT or https://HOST:PORT."

@@ -25,6 +25,7 @@ from ..base.untrusted import DataError, check_types, load_json
 from ..detection.findings import Finding, Scan, create_finding
 from ..detection.scan_state import ScanState
 from ..net import transport
+from ..net.addresses import normalize_address
 from ..notify import delivery, spool
 
 MAX_STEP_SECONDS = 60.0
@@ -133,8 +134,9 @@ class Settings(NamedTuple):
 
 def _parse_target(kind: str, entry: Any, option_path: str) -> Target:
     server = read(entry, option_path, _SERVER)
-    transport.parse_url(server["url"], f"{option_path}.url")
-    return Target(kind, server["name"], server["url"].rstrip("/"), server["ca_cert"])
+    url = normalize_address(server["url"], kind.lower())
+    transport.parse_url(url, f"{option_path}.url")
+    return Target(kind, server["name"], url.rstrip("/"), server["ca_cert"])
 
 
 class Health(NamedTuple):

@@ -10,8 +10,11 @@ from __future__ import annotations
 
 import os
 import ssl
+from functools import cache
+from typing import IO
 
 from ..base.files import read_regular
+from ..base.text_files import decode_certificates
 from ..base.untrusted import MAX_BYTES
 
 _EXPLANATIONS = {
@@ -47,6 +50,28 @@ def find_system_trust_store() -> str | bool:
     return next((path for path in bundles if os.path.isfile(path)), True)
 
 
+def prepare_ca_file(path: str | None) -> str | None:
+    """Return the path for a library that lets OpenSSL read the CA file: a temporary copy, if OpenSSL needs one."""
+    try:
+        data = read_regular(path, MAX_BYTES) if path else b""
+    except OSError:
+        # The library reads a directory itself, and reports any other problem.
+        return path
+    pem = decode_certificates(data).encode()
+    blocks = pem.count(b"-----BEGIN ")
+    return path if (b"\n" + data).count(b"\n-----BEGIN ") >= blocks else _keep_copy(pem).name
+
+
+@cache
+def _keep_copy(pem: bytes) -> IO[bytes]:
+    import tempfile  # noqa: PLC0415 - few files need a copy
+
+    file = tempfile.NamedTemporaryFile(prefix="custodes-ca-", suffix=".pem")  # noqa: SIM115 - removed at the exit
+    file.write(pem)
+    file.flush()
+    return file
+
+
 def create_tls_context(ca_file: str | None) -> ssl.SSLContext:
     """Return a client context that trusts only the certificates in the PEM file, or the system's CAs without a file.
 
@@ -55,7 +80,7 @@ def create_tls_context(ca_file: str | None) -> ssl.SSLContext:
     """
     if not ca_file:
         return ssl.create_default_context()
-    text = read_regular(ca_file, MAX_BYTES).decode("ascii", "ignore")
+    text = decode_certificates(read_regular(ca_file, MAX_BYTES))
     # Reject an empty file, because Python would then trust the system's CAs instead.
     if not text:
         raise ssl.SSLError(0, "it has no certificate")

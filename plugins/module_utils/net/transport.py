@@ -19,7 +19,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
 from ..base.errors import ConfigError, CustodesError
 from ..base.files import read_regular
+from ..base.secret_values import clean_secret
+from ..base.text_files import decode_certificates
 from ..base.untrusted import read_response
+from .addresses import normalize_server_name
 
 if TYPE_CHECKING:
     import socket
@@ -162,7 +165,7 @@ def parse_url(url: str, option_path: str) -> Url:
 
     Raises ConfigError. Its message contains `option_path`, the name of the option, but not the URL.
     """
-    match = _URL.fullmatch(url)
+    match = _URL.fullmatch(clean_secret(url))
     port = int(match[3] or (443 if match[1] == "https" else 80)) if match else 0
     if match is None or not 0 < port < 65536:
         raise ConfigError(
@@ -406,7 +409,7 @@ def _create_tls_context(ca_cert: Optional[str]) -> ssl.SSLContext:
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     try:
         if ca_cert is not None:
-            context.load_verify_locations(cadata=read_regular(ca_cert, MAX_PEM).decode("ascii", "ignore"))
+            context.load_verify_locations(cadata=decode_certificates(read_regular(ca_cert, MAX_PEM)))
             return context
     except (OSError, ValueError) as error:
         reason = getattr(error, "reason", None) or getattr(error, "strerror", None) or str(error)
@@ -428,7 +431,8 @@ def _start_tls(
 
     tls_sock: Optional[ssl.SSLSocket] = None
     try:
-        tls_sock = context.wrap_socket(sock, server_hostname=_to_ascii(server_name), do_handshake_on_connect=False)
+        name = _to_ascii(normalize_server_name(server_name))
+        tls_sock = context.wrap_socket(sock, server_hostname=name, do_handshake_on_connect=False)
         tls_sock.settimeout(deadline.get_timeout())
         tls_sock.do_handshake()
         return tls_sock

@@ -20,6 +20,7 @@ from typing import Any, NamedTuple, Optional
 
 from ..base.durations import SECONDS
 from ..base.errors import ConfigError
+from ..base.secret_values import clean_secrets
 from ..base.settings import Kind, read
 from ..net.transport import parse_url
 from .events import Event
@@ -100,6 +101,7 @@ def read_destination(config: Any, option_path: str) -> Destination:
         raise ConfigError(
             f"Configuration option '{option_path}.type' is {kind!r:.40}, but must be one of {', '.join(_DEFAULT_URLS)}."
         )
+    options = clean_secrets(options)
     options["url"] = options["url"] or _DEFAULT_URLS[kind]
     if not options["url"]:
         raise ConfigError(f"Configuration section '{option_path}' is missing 'url'.")

@@ -28,6 +28,7 @@ from ..backup.fetch import FetchResult, fetch
 from ..base.errors import ContentError, CustodesError, RestoredNodeError, VaultAuthError, VaultError
 from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
+from ..base.secret_values import clean_secrets
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import known_dependencies, known_product
 from ..snapshot.passport import Passport
@@ -265,7 +266,11 @@ class _RestoredNode(EphemeralNode):
             "http_read_timeout": timeout,
             "max_request_duration": timeout,
         }
-        seal = {} if seal_type == "shamir" else {seal_type: {**options.seal_options, **options.seal_credentials}}
+        seal = (
+            {}
+            if seal_type == "shamir"
+            else {seal_type: {**options.seal_options, **clean_secrets(options.seal_credentials)}}
+        )
         configs = {"node.json": self._build_config("restored", home, listener, seal)}
         configs.update({"extra.hcl": options.extra_config.encode()} if options.extra_config else {})
         command, handles = self._sandbox.build_command(binary, configs)

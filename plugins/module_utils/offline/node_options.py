@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 
 from ..base.durations import SECONDS
 from ..base.errors import ConfigError
+from ..base.secret_values import clean_secrets
 from .network import Address, parse_address
 from .workspace import get_default_directory
 
@@ -58,6 +59,7 @@ class NodeOptions:
     @classmethod
     def from_options(cls, options: Mapping[str, Any]) -> NodeOptions:
         """Take the known options that are set. Raises ConfigError."""
+        options = clean_secrets(options)
         result = cls(**{one.name: options[one.name] for one in fields(cls) if options.get(one.name)})
         if invalid := [text for text in result.allowed_hosts if not parse_address(str(text))]:
             raise ConfigError(f"{invalid[0]!r:.100} in allowed_hosts is not NAME:PORT or IPV4:PORT. Fix that entry.")

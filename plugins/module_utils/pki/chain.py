@@ -22,6 +22,7 @@ from datetime import datetime, timedelta, timezone
 from typing import Any, Optional
 
 from ..base.errors import TlsError
+from ..base.text_files import decode_text
 from .roots import temporary_pem
 
 # Callers check chain.IMPORT_ERROR for missing libraries.
@@ -228,7 +229,7 @@ class Bundle:
         self.source = source
         self.roots: dict[str, crypto.X509] = {}
         # OpenSSL parses the roots, because distributions ship roots that cryptography rejects.
-        for block in _PEM.findall(pem):
+        for block in _PEM.findall(decode_text(pem).encode()):
             with suppress(crypto.Error):
                 root = crypto.load_certificate(crypto.FILETYPE_PEM, block)
                 self.roots[root.digest("sha256").decode().replace(":", "").lower()] = root

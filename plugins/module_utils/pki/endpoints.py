@@ -17,7 +17,9 @@ from typing import Any, Optional
 
 from ..base.errors import TlsError
 from ..base.files import read_regular
+from ..base.text_files import decode_text
 from ..base.untrusted import MAX_BYTES
+from ..net.addresses import normalize_server_name
 from ..net.deadline import disconnect_after
 from .chain import Bundle, ChainVerdict, parse_certificates, verify_chain
 
@@ -100,7 +102,7 @@ def fetch_peer_chain(endpoint: Endpoint, timeout: float) -> list[x509.Certificat
             context.set_max_proto_version(SSL.TLS1_2_VERSION)
             context.set_cipher_list(f"a{endpoint.key_type}".encode())
         connection = SSL.Connection(context, sock)
-        name = endpoint.server_name or endpoint.host
+        name = normalize_server_name(endpoint.server_name or endpoint.host)
         if not _is_address(name):
             connection.set_tlsext_host_name(name.encode("idna"))
         connection.set_connect_state()
@@ -147,7 +149,7 @@ def verify_endpoints(
 def _verify_endpoint(
     endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_chain: ChainFetcher
 ) -> list[EndpointResult]:
-    host = endpoint.server_name or endpoint.host
+    host = normalize_server_name(endpoint.server_name or endpoint.host)
     chain, problem = _try_fetch(endpoint, timeout, fetch_chain)
     if not chain:
         return [EndpointResult(endpoint.name, None, problem)]
@@ -198,7 +200,7 @@ def _verify_chain(name: str, chain: Sequence[Any], bundle: Bundle, host: Optiona
 
 def _verify_file(path: str, bundle: Bundle) -> EndpointResult:
     try:
-        chain = parse_certificates(read_regular(path, MAX_BYTES), path)
+        chain = parse_certificates(decode_text(read_regular(path, MAX_BYTES)).encode(), path)
     except OSError as error:
         return EndpointResult(path, None, f"{path} cannot be read: {error.strerror}.")
     except TlsError as error:

@@ -25,7 +25,7 @@ from urllib.parse import quote, unquote, urlsplit
 from ..base.errors import CaError
 from ..base.untrusted import estimate_memory, load_json
 from ..net import http_api, transport
-from ..net.tls import explain_certificate_error, find_system_trust_store
+from ..net.tls import explain_certificate_error, find_system_trust_store, prepare_ca_file
 from .certificates import describe_issuer
 from .jose import decrypt_key, sign_jwt
 
@@ -186,7 +186,10 @@ class StepCa:
     @cached_property
     def _context(self) -> ssl.SSLContext:
         # Ignore the environment, because a CA bundle there would override the operator's settings.
-        context, path = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), self._ca_cert or find_system_trust_store()
+        context, path = (
+            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT),
+            prepare_ca_file(self._ca_cert) or find_system_trust_store(),
+        )
         try:
             if isinstance(path, str):
                 context.load_verify_locations(**{"capath" if os.path.isdir(path) else "cafile": path})

@@ -17,6 +17,7 @@ from typing import Any, TypeVar, cast
 
 from ..base.errors import VaultConfigError, VaultError
 from ..base.redaction import Redactor, list_values, mask_values
+from ..base.secret_values import clean_secret
 from ..base.text import escape_message, escape_result
 from ..vault import auth
 from ..vault.client import VaultClient
@@ -205,5 +206,6 @@ def hide_secrets(settings: Settings, message: str) -> str:
     """Return a message without the secrets of the settings, because a server can quote them."""
     nested = [options.get(name) for options in (settings.auth, *settings.stores) for name in _SECRET_OPTIONS]
     secrets = list_values([settings.shares, settings.target_key_shares, settings.target_token, nested])
+    secrets += list_values([*map(clean_secret, secrets)])
     masked = mask_values(_make_redactor(settings).text(message), [*secrets, *map(escape_message, secrets)])
     return escape_message(masked)

@@ -16,6 +16,7 @@ from urllib.parse import urlsplit
 
 from ..base.untrusted import load_json
 from ..net import http_api, transport
+from ..net.addresses import normalize_address
 
 MAX_RESPONSE_BYTES = 64 * 1024
 """Maximum number of bytes to read from a sys/health response."""
@@ -48,7 +49,7 @@ def query_node(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
     """
     result: dict[str, Any] = {"url": url, **_UNKNOWN}
     try:
-        parts = urlsplit(url)
+        parts = urlsplit(normalize_address(url))
         # Python rejects text that is not ASCII, but the comments of a CA bundle may contain such text.
         ca_text = ca_pem and ca_pem.encode("ascii", "replace").decode()
         context = ssl.create_default_context(cadata=ca_text) if parts.scheme == "https" else None

@@ -7,12 +7,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from ..base.errors import RecoveryError
 from ..base.redaction import hide_url
+from ..net.addresses import has_credentials, normalize_address
+from ..vault.key_shares import describe_invalid, drop_repeated, find_key_shares
 from .risks import STOPPING_RISKS
 
 AUTH_OPTIONS = (
@@ -20,8 +22,6 @@ AUTH_OPTIONS = (
     *("password", "jwt", "cert_auth_public_key", "cert_auth_private_key", "aws_profile", "aws_access_key"),
     *("aws_secret_key", "aws_security_token", "aws_iam_server_id", "region", "namespace"),
 )
-_LISTS = ("nodes", "key_shares", "target_key_shares", "canaries", "dynamic_canaries")
-"""Options for which a string is an error, because an item may contain a comma."""
 
 
 class Host(NamedTuple):
@@ -112,7 +112,12 @@ class Settings:
     @property
     def shares(self) -> list[str]:
         """The distinct key shares of the source cluster, from the variable or from the prompt."""
-        return list(dict.fromkeys(self.key_shares or (self.typed_key_shares or "").split()))
+        return drop_repeated(self.key_shares or find_key_shares(self.typed_key_shares))
+
+    @property
+    def target_shares(self) -> list[str]:
+        """The distinct key shares of the cluster that is replaced."""
+        return drop_repeated(self.target_key_shares) or self.shares
 
     @property
     def login(self) -> dict[str, Any]:
@@ -151,7 +156,14 @@ class Settings:
         if mistakes := list(self._find_mistakes()):
             raise RecoveryError(f"Cannot start the recovery: {' '.join(mistakes)} Nothing was changed.")
 
+    def check_typed_shares(self) -> None:
+        """Raise RecoveryError if the answer to the prompt has an invalid key share."""
+        if problem := describe_invalid(find_key_shares(self.typed_key_shares), "the answer to the prompt"):
+            raise RecoveryError(f"Cannot use the key shares. {problem} Then run the playbook again.")
+
     def _find_mistakes(self) -> Iterator[str]:
+        yield from filter(None, [describe_invalid(self.key_shares, "vault_recovery_key_shares")])
+        yield from filter(None, [describe_invalid(self.target_key_shares, "vault_recovery_target_key_shares")])
         if not self.nodes and not self.kubernetes:
             other = "set vault_recovery_kubernetes" if self.quorum else "list the nodes in vault_recovery_nodes"
             if not self.hosts:
@@ -165,13 +177,9 @@ class Settings:
                 yield "Several hosts of the inventory group 'vault' have the same vault_api_addr. Give each its own."
         if "" in self.nodes:
             yield "vault_recovery_nodes has an empty item. Set the address of each node to https://HOST:PORT."
-        # The clients also refuse these addresses, but only after the journal and the locks have stored them.
         urls = self.nodes or [host.url for host in self.hosts if not self.kubernetes]
-        if invalid := ", ".join(hide_url(url) for url in urls if re.search(r"@|[?#].", url)):
-            yield (
-                f"These addresses have a user name, a password or a query string: {invalid}. Set the address of each "
-                "node to https://HOST:PORT."
-            )
+        if problem := describe_invalid_nodes(urls, "vault_recovery_nodes" if self.nodes else "vault_api_addr"):
+            yield problem
         if not self.snapshot and not self.quorum:
             yield (
                 "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or set it to "
@@ -201,10 +209,39 @@ def needs_age_key(store: Mapping[str, Any]) -> bool:
     return "age_recipients" in store and "age_identity" not in store
 
 
-def refuse_strings(options: Mapping[str, Any]) -> None:
-    """Raise RecoveryError if a list was set as a string. Call this before the options are converted."""
-    if names := " and ".join(f"vault_recovery_{name}" for name in _LISTS if isinstance(options.get(name), str)):
-        raise RecoveryError(
-            f"Cannot start the recovery: {names} must be a list. -e NAME=VALUE always sets a string, so use a "
-            "variables file or JSON. Nothing was changed."
-        )
+def describe_invalid_nodes(urls: Sequence[str], source: str) -> str | None:
+    """Return a message about the invalid addresses in the variable `source`, or None.
+
+    The clients also refuse these addresses, but only after the journal and the locks have stored them.
+    """
+    if invalid := [url for url in urls if has_credentials(url)]:
+        problem = "a user name, a password or a query string"
+    elif invalid := [url for url in urls if url and not url.startswith(("https://", "http://"))]:
+        problem = "no https:// or http://"
+    else:
+        return None
+    return (
+        f"These addresses in {source} have {problem}: {', '.join(map(hide_url, invalid))}. Set the address of each "
+        "node to https://HOST:PORT."
+    )
+
+
+def normalize_lists(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options with each list as a list. -e NAME=VALUE always sets a string. Raises RecoveryError."""
+    lists = {name: find_key_shares(options.get(name)) for name in ("key_shares", "target_key_shares")}
+    nodes = options.get("nodes")
+    if isinstance(nodes, str):
+        # The brackets of a list are not those of an IPv6 address. A comma before an @ is part of a password.
+        text = re.sub(r"^\[(?![0-9a-fA-F:]+\])(.*)\]$", r"\1", nodes.strip())
+        nodes = [text] if "@" in text else text.replace(",", " ").split()
+    if isinstance(nodes, list):
+        lists["nodes"] = [normalize_address(str(url or "")) for url in nodes]
+    for name in ("canaries", "dynamic_canaries"):
+        if isinstance(path := options.get(name), str):
+            if "," in path or path.startswith("["):
+                raise RecoveryError(
+                    f"Cannot start the recovery: vault_recovery_{name} must be a list, because a path may contain a "
+                    "comma. -e NAME=VALUE always sets a string, so use a variables file or JSON. Nothing was changed."
+                )
+            lists[name] = [path] if path else []
+    return {**options, **lists}

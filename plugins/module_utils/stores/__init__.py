@@ -12,6 +12,7 @@ from typing import Any, cast
 
 from ..base.durations import Duration
 from ..base.errors import StoreError
+from ..base.secret_values import clean_secrets
 from .azure_blob import AzureStore
 from .base import Store
 from .encrypted import EncryptedStore
@@ -41,7 +42,7 @@ def open_store(options: Mapping[str, Any] | str) -> Store:
     Raises:
         StoreError: An option is unknown, missing or invalid, or a Python package is missing.
     """
-    set_options = {name: value for name, value in parse_store(options).items() if value is not None}
+    set_options = {name: value for name, value in clean_secrets(parse_store(options)).items() if value is not None}
     kind = set_options.get("type")
     if kind not in OPTIONS:
         raise StoreError(f"A destination's type must be one of {', '.join(sorted(OPTIONS))}, not {kind!r}.")

@@ -16,7 +16,7 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..base.errors import StoreError
-from ..net.tls import find_system_trust_store
+from ..net.tls import find_system_trust_store, prepare_ca_file
 from .base import make_import_error
 from .sdk import Properties, SdkStore, configure_session
 
@@ -77,7 +77,7 @@ class AzureStore(SdkStore):
             credential = DefaultAzureCredential()
         transport = RequestsTransport(
             session=configure_session(requests.Session(), options),
-            connection_verify=options.get("ca_cert") or find_system_trust_store(),
+            connection_verify=prepare_ca_file(options.get("ca_cert")) or find_system_trust_store(),
             connection_timeout=self.timeout,
             read_timeout=self.timeout,
         )

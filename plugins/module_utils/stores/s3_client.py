@@ -21,7 +21,7 @@ from ..base.text import escape_line
 from ..base.times import parse_datetime, parse_retry_after
 from ..base.untrusted import DataError, estimate_memory, join_chunks, limit_chunks
 from ..net.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
-from ..net.tls import explain_certificate_error, find_system_trust_store
+from ..net.tls import explain_certificate_error, find_system_trust_store, prepare_ca_file
 from .options import RETRIES, TIMEOUT
 
 CONNECT_TIMEOUT = 5
@@ -152,7 +152,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
             "s3",
             region_name=options.get("region"),
             endpoint_url=options.get("endpoint_url"),
-            verify=ca_cert or find_system_trust_store(),
+            verify=prepare_ca_file(ca_cert) or find_system_trust_store(),
             aws_access_key_id=options.get("access_key"),
             aws_secret_access_key=options.get("secret_key"),
             aws_session_token=options.get("session_token"),

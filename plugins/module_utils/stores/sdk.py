@@ -16,7 +16,7 @@ from typing import Any, NamedTuple, Optional
 from ..base.errors import CustodesError, InvalidResponseError, RefusedError, StoreError
 from ..base.redaction import Redactor
 from ..net.deadline import finish_in_time
-from ..net.tls import find_system_trust_store
+from ..net.tls import find_system_trust_store, prepare_ca_file
 from .base import StoredSnapshot, describe_object
 from .filesystem import MAX_ENTRIES
 from .objects import LOCK_PREFIX, ObjectStore
@@ -154,6 +154,6 @@ class SdkStore(ObjectStore):
 def configure_session(session: Any, options: Mapping[str, Any]) -> Any:
     """Return a `requests` session with the store's TLS and proxy options. The environment does not override them."""
     session.trust_env, session.max_redirects = False, 0
-    session.verify = options.get("ca_cert") or find_system_trust_store()
+    session.verify = prepare_ca_file(options.get("ca_cert")) or find_system_trust_store()
     session.proxies = dict(options.get("proxies") or {})
     return session

@@ -11,6 +11,8 @@ from collections.abc import Hashable, Iterable
 from contextlib import suppress
 from urllib.parse import urlsplit
 
+from ..net.addresses import normalize_address
+
 
 def spelled_as(urls: Iterable[str], known: Iterable[str]) -> list[str]:
     """Replace each URL with the equivalent URL in `known`, if there is one."""
@@ -20,7 +22,7 @@ def spelled_as(urls: Iterable[str], known: Iterable[str]) -> list[str]:
 
 def _identify(url: str) -> Hashable:
     try:
-        parts = urlsplit(url)
+        parts = urlsplit(normalize_address(url))
         port = parts.port or {"http": 80, "https": 443}.get(parts.scheme)
     except ValueError:
         return url

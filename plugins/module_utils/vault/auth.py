@@ -14,6 +14,7 @@ from ..base.errors import VaultApiError, VaultAuthError, VaultConfigError, Vault
 from ..base.files import explain, read_secret
 from ..base.input_files import open_input
 from ..base.redaction import Redactor
+from ..base.secret_values import clean_secret, clean_secrets
 from .client import VaultClient, check_token, encode_path
 from .connection import Connection
 from .products import read_variable
@@ -135,15 +136,15 @@ def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str
         VaultConfigError: an option is set but empty, or the specified token file cannot be read.
     """
     for option in ("token", "token_path", "token_file"):
-        if options.get(option) is not None and not str(options[option]).strip():
+        if options.get(option) is not None and not clean_secret(str(options[option])):
             raise VaultConfigError(f"The option {option} is set but empty. Set a value, or omit the option.")
     if options.get("token") is not None:
-        return str(options["token"])
+        return clean_secret(str(options["token"]))
     name = options.get("token_file") or ".vault-token"
     if options.get("token_path") or options.get("token_file"):
         directory = options.get("token_path") or os.path.expanduser("~")
         return _read_secret(os.path.join(directory, name), "the token file")
-    if token := read_variable(environment, "TOKEN"):
+    if token := clean_secret(read_variable(environment, "TOKEN") or ""):
         return token
     default = os.path.join(os.path.expanduser("~"), name)
     return _read_secret(default, "the token file") if os.path.exists(default) else None
@@ -181,6 +182,7 @@ _SINGLE_LINE = ("mount_point", "namespace", "username", "region", "aws_access_ke
 
 def check_offline(options: Options, environment: Mapping[str, str]) -> None:
     """Raise VaultConfigError if no server can accept this login. Reads the login's files, and sends no request."""
+    options = clean_secrets(options)
     validate(options, environment)
     method = options.get("auth_method") or "token"
     if method == "token":
@@ -209,6 +211,7 @@ def authenticate(client: VaultClient, options: Options, environment: Mapping[str
         VaultAuthError: Vault refused the login.
         VaultError: the request failed for another reason.
     """
+    options = clean_secrets(options)
     validate(options, environment)
     method = options.get("auth_method") or "token"
     if method == "token":

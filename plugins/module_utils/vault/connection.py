@@ -14,7 +14,8 @@ from urllib.parse import urlsplit
 
 from ..base.durations import parse_duration
 from ..base.errors import VaultConfigError
-from ..net.tls import find_system_trust_store
+from ..net.addresses import normalize_address, normalize_server_name
+from ..net.tls import find_system_trust_store, prepare_ca_file
 
 
 def _is_denied(path: str) -> bool:
@@ -59,6 +60,8 @@ class Connection:
     connect: Optional[Callable[[float], Any]] = None
 
     def __post_init__(self) -> None:
+        object.__setattr__(self, "url", normalize_address(self.url))
+        object.__setattr__(self, "tls_server_name", normalize_server_name(self.tls_server_name or "") or None)
         try:
             parts = urlsplit(self.url)
             port_is_valid = parts.port is None or parts.port > 0
@@ -118,4 +121,4 @@ class Connection:
         """Value for the option ``verify`` of `requests`."""
         if not self.validate_certs:
             return False
-        return self.ca_cert or os.environ.get("REQUESTS_CA_BUNDLE") or find_system_trust_store()
+        return prepare_ca_file(self.ca_cert) or os.environ.get("REQUESTS_CA_BUNDLE") or find_system_trust_store()

@@ -14,6 +14,7 @@ from typing import Any
 
 from ..base.errors import VaultConfigError, VaultError, VaultUnreachableError
 from ..base.files import read_regular
+from ..base.text_files import decode_certificates
 from ..base.untrusted import MAX_BYTES
 from .client import VaultClient
 from .operator import is_initialized, unseal, wait_initialized
@@ -124,7 +125,7 @@ def _describe_leader(leader: VaultClient) -> dict[str, str]:
     address = str((own.get("is_self") and own.get("leader_address")) or connection.url)
     body = {"leader_api_addr": connection.url if _is_shared(leader, address, own) else address}
     if connection.ca_cert and Path(connection.ca_cert).is_file():
-        body["leader_ca_cert"] = read_regular(Path(connection.ca_cert).resolve(), MAX_BYTES).decode("ascii", "ignore")
+        body["leader_ca_cert"] = decode_certificates(read_regular(Path(connection.ca_cert).resolve(), MAX_BYTES))
     if connection.tls_server_name:
         body["leader_tls_servername"] = connection.tls_server_name
     return body

@@ -68,7 +68,7 @@
     - name: Wait until Alertmanager responds
       custodes.security_dr.http_request:
         # Remove any credentials from the URL, because -vvv shows the URL. This check works without them.
-        url: "{{ alertmanager_routes_url | regex_replace('://.*@', '://') }}/-/ready"
+        url: "{{ alertmanager_routes_url | regex_replace('://.*@', '://') | custodes.security_dr.server_address('alertmanager') }}/-/ready"
         ca_cert: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
         use_proxy: false
         # A 401 response also shows that Alertmanager is running.

@@ -8,13 +8,13 @@
   ansible.builtin.fail:
     msg: "Cannot use {{ item }}: the file contains a private key. Nothing was changed. Provide a file with only the certificate."
   loop: ["{{ __ca_rotation_old_path }}", "{{ __ca_rotation_new_path }}"]
-  when: ca_rotation_provider == 'files' and 'PRIVATE KEY-----' in lookup('ansible.builtin.file', item)
+  when: ca_rotation_provider == 'files' and 'PRIVATE KEY-----' in lookup('ansible.builtin.file', item) | custodes.security_dr.file_text
 
 - name: Read both roots from their files
   ansible.builtin.set_fact:
     __ca_rotation_pem:
-      old: "{{ lookup('ansible.builtin.file', __ca_rotation_old_path) }}"
-      new: "{{ lookup('ansible.builtin.file', __ca_rotation_new_path) }}"
+      old: "{{ lookup('ansible.builtin.file', __ca_rotation_old_path) | custodes.security_dr.file_text }}"
+      new: "{{ lookup('ansible.builtin.file', __ca_rotation_new_path) | custodes.security_dr.file_text }}"
   when: ca_rotation_provider == 'files'
 
 - name: Report that check mode ends here, because the new root does not exist yet

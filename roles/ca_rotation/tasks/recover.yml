@@ -52,12 +52,12 @@
 - name: Fail if the file of the new root contains a private key
   ansible.builtin.fail:
     msg: "Cannot use {{ __ca_rotation_new_path }}: the file contains a private key. Nothing was changed. Provide a file with only the certificate."
-  when: ca_rotation_provider == 'files' and 'PRIVATE KEY-----' in lookup('ansible.builtin.file', __ca_rotation_new_path)
+  when: ca_rotation_provider == 'files' and 'PRIVATE KEY-----' in lookup('ansible.builtin.file', __ca_rotation_new_path) | custodes.security_dr.file_text
 
 - name: Read the root from its file
   ansible.builtin.set_fact:
     __ca_rotation_pem:
-      new: "{{ lookup('ansible.builtin.file', __ca_rotation_new_path) }}"
+      new: "{{ lookup('ansible.builtin.file', __ca_rotation_new_path) | custodes.security_dr.file_text }}"
   when: ca_rotation_provider == 'files'
 
 - name: Check the new root

@@ -95,8 +95,8 @@ argument_specs:
           - Key shares of the source cluster (recovery key shares for auto-unseal, or unseal key shares for a Shamir seal).
           - If the cluster uses a Shamir seal, the key shares unseal the nodes. If O(vault_recovery_auth) is empty, they
             are also used to generate the root token that reads the canaries.
-        type: list
-        elements: str
+          - A list, one string, or the output of C(operator init) as text, JSON or YAML.
+        type: raw
         default: []
         no_log: true
       vault_recovery_auth:
@@ -124,8 +124,7 @@ argument_specs:
         description: >-
           Key shares of the cluster being replaced. Used if O(vault_recovery_target_token) is empty. The default is
           O(vault_recovery_key_shares).
-        type: list
-        elements: str
+        type: raw
         default: []
         no_log: true
       vault_recovery_canaries:

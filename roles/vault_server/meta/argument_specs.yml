@@ -195,9 +195,9 @@ argument_specs:
         no_log: true
       vault_server_unseal_keys:
         description: Key shares that unseal a restarted node if the seal type is V(shamir). If you use this seal
-          type and do not set the key shares, the role fails after it restarts the first node.
-        type: list
-        elements: str
+          type and do not set the key shares, the role fails after it restarts the first node. A list, one string, or
+          the output of C(operator init).
+        type: raw
         default: []
         no_log: true
       vault_server_upgrade_snapshot:

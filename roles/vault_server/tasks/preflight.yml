@@ -6,7 +6,7 @@
 - name: Fail if a required option is missing
   ansible.builtin.assert:
     that:
-      - vault_api_addr is match('https://[^/]+:[0-9]+$')
+      - __vault_server_api_addr is match('https://[^/]+:[0-9]+$')
       - inventory_hostname in __vault_server_hosts
       - vault_server_wait_timeout | custodes.security_dr.duration('vault_server_wait_timeout') is number
       - vault_server_install_method != 'archive' or (vault_server_archive | length > 0 and vault_server_checksum is match('sha256:'))
@@ -26,6 +26,13 @@
       vault_server_tls_cert and vault_server_tls_key to paths, or set neither. vault_server_ca_cert is a path too.
       The URL of an archive must start with https:// or http://. A name in vault_server_environment has only letters, digits and underscores.
 
+# The role needs them only after it has restarted a node.
+- name: Fail if a key share is invalid
+  ansible.builtin.assert:
+    that: vault_server_unseal_keys | custodes.security_dr.key_shares('vault_server_unseal_keys') | length > 0
+    quiet: true
+  when: vault_server_unseal_keys | length > 0
+
 # Each node's configuration contains the addresses of all nodes. The role also queries all nodes before and after each
 # restart.
 - name: Fail if a node of the cluster has no address
@@ -37,8 +44,8 @@
       --limit or serial, or if gather_facts is disabled.
   vars:
     __vault_server_unknown: >-
-      {{ __vault_server_hosts | zip(__vault_server_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default=''))
-      | rejectattr(1, 'match', 'https://[^/]+:[0-9]+$') | map('first') | list }}
+      {{ __vault_server_hosts | zip(__vault_server_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default='')
+      | map('custodes.security_dr.server_address')) | rejectattr(1, 'match', 'https://[^/]+:[0-9]+$') | map('first') | list }}
   when: __vault_server_unknown | length > 0
 
 - name: Fail if the seal options contain a secret

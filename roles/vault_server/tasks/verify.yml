@@ -11,7 +11,7 @@
     # This task does not check hosts that are excluded by --limit or that belong to a later batch.
     - name: Wait until every node in this run responds
       custodes.security_dr.vault_cluster_info:
-        nodes: "{{ __vault_server_batch | map(attribute='vault_api_addr') }}"
+        nodes: "{{ __vault_server_batch | map(attribute='vault_api_addr') | map('custodes.security_dr.server_address') }}"
         wait_for: reachable
         wait_timeout: "{{ vault_server_wait_timeout }}"
       register: __vault_server_now

@@ -40,9 +40,10 @@ __vault_server_hosts: "{{ groups[vault_server_group] }}"
 # With `serial`, each batch restarts only its own hosts. A `when` may have skipped some of them.
 __vault_server_batch: "{{ ansible_play_batch | map('extract', hostvars) | selectattr('__vault_server_outdated', 'defined') }}"
 __vault_server_peers: "{{ __vault_server_hosts | reject('==', inventory_hostname) | list }}"
-__vault_server_nodes: "{{ __vault_server_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
+__vault_server_nodes: "{{ __vault_server_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | map('custodes.security_dr.server_address') | list }}"
 # Host part of the address, with brackets for IPv6.
-__vault_server_host: "{{ vault_api_addr | regex_replace('^https://|:[0-9]+$', '') }}"
+__vault_server_api_addr: "{{ vault_api_addr | custodes.security_dr.server_address }}"
+__vault_server_host: "{{ __vault_server_api_addr | regex_replace('^https://|:[0-9]+$', '') }}"
 # Secret options of seal stanzas. If they were in the configuration file, backups and diffs would expose them.
 __vault_server_secret_options: [access_key, secret_key, session_token, client_secret, token, current_key, previous_key]
 # env:// and file:// values are allowed, because they are only references that OpenBao resolves.
@@ -86,7 +87,7 @@ __vault_server_release_writable: >-
 
 # State before this run started Vault.
 __vault_server_was_running: "{{ __vault_server_unit.status.ActiveState | default('inactive') in ['active', 'reloading', 'activating'] }}"
-__vault_server_self: "{{ __vault_server_cluster.nodes | default([]) | selectattr('url', '==', vault_api_addr) | first | default({}) }}"
+__vault_server_self: "{{ __vault_server_cluster.nodes | default([]) | selectattr('url', '==', __vault_server_api_addr) | first | default({}) }}"
 # Whether a restart could interrupt the cluster. This is true if any node is unsealed, even if there is no leader at the moment.
 __vault_server_serves: "{{ __vault_server_cluster.nodes | default([]) | selectattr('initialized') | rejectattr('sealed') | length > 0 }}"
 

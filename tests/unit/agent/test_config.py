@@ -89,7 +89,7 @@ def test_error_identifies_the_invalid_configuration(
     tmp_path: Path, credentials: Path, content: str | None, message: str
 ) -> None:
     (credentials / "empty").write_text(" \n")
-    (credentials / "binary").write_bytes(b"\xff\xfe")
+    (credentials / "binary").write_bytes(b"\xff\x80")
     path = write_config(tmp_path, content) if content is not None else str(tmp_path / "snapshot.json")
     with pytest.raises(ConfigError, match=message):
         read_config(path, {"CREDENTIALS_DIRECTORY": str(credentials)})

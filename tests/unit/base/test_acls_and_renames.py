@@ -233,7 +233,7 @@ def test_work_directory_below_another_user_is_refused(attacker: Attacker, monkey
     with pytest.raises(FileError, match="another user can write to it or to one of its parent"):
         service_paths.make_work_directory(attacker.home / "drills")
     # The operator started ansible-playbook here, with sudo.
-    monkeypatch.setenv("PWD", str(attacker.home))
+    monkeypatch.chdir(attacker.home)
     service_paths.make_work_directory(attacker.home / "drills/recovery")
     attacker.run("mkdir planted")
     for name in ("planted", "planted/recovery"):

@@ -425,7 +425,7 @@ def test_retry_after_header_is_a_number_or_a_date(value: str, seconds: float | N
     [
         "", "ftp://x/", "https://", "https://user:secret@host/", "https://host/secret path",
         "https://host/secret#x", "https://host:0/", "https://host:65536/", "https://hö/secret", "https://host/\x00",
-        "https://host:8\n",
+        "https://host:8\n/a",
         "https://host/a\r\nX: secret", "//host/", "https://[::1/", "https://host\r\n/", "https://a/\x7f",
     ],
 )  # fmt: skip

@@ -295,4 +295,4 @@ def test_quorum_preflight_has_its_earlier_names(vault, capsys):
 def test_escrow_has_its_earlier_key(capsys, monkeypatch, tmp_path):
     escrow = Runner(capsys, "vault_escrow_snapshot", stores=[{"type": "filesystem", "path": str(tmp_path)}])
     monkeypatch.setattr(escrow.module, "run", lambda *_arguments, **_options: {"isolation_warning": "No address."})
-    assert escrow(snapshot="/a", key_shares=["share"])["not_checked"] == "No address."
+    assert escrow(snapshot="/a", key_shares=["ab" * 33])["not_checked"] == "No address."

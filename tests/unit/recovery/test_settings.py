@@ -28,10 +28,12 @@ def read(inventory=INVENTORY, **options):
         ({"inventory": {"groups": {}}}, "vault_recovery_nodes"),
         ({"inventory": {**INVENTORY, "hostvars": {"one": {}}}}, "vault_api_addr"),
         ({"nodes": [URL, ""]}, "vault_recovery_nodes"),
-        ({"nodes": URL}, "vault_recovery_nodes"),
+        ({"nodes": "vault-1"}, "vault_recovery_nodes"),
+        ({"canaries": "kv/a,kv/b"}, "vault_recovery_canaries"),
         ({"nodes": [f"https://user:{SECRET}@vault-1:8200"]}, "vault-1:8200"),
         ({"nodes": [f"{URL}/?token={SECRET}"]}, "vault-1:8200"),
         ({"key_shares": SECRET}, "vault_recovery_key_shares"),
+        ({"target_key_shares": [SECRET]}, "vault_recovery_target_key_shares"),
         ({"snapshot": ""}, "vault_recovery_snapshot"),
         ({"snapshot": "latest"}, "vault_recovery_store"),
         ({"directory": ""}, "vault_recovery_directory"),
@@ -67,7 +69,7 @@ def test_strings_of_the_command_line_are_converted():
 )
 def test_paths_are_relative_to_the_current_directory(tmp_path, monkeypatch, snapshot, store, expected):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("PWD", str(tmp_path))
+    monkeypatch.setenv("PWD", "/")
     settings = read(snapshot=snapshot, store=store, directory="work")
     assert (settings.snapshot, settings.directory) == (expected.format(tmp_path), f"{tmp_path}/work")
     assert settings.from_store is (expected == snapshot)

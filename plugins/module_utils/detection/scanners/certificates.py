@@ -13,6 +13,7 @@ import re
 from collections.abc import Sequence
 from datetime import datetime, timedelta, timezone
 
+from ...base.text_files import decode_text
 from ..findings import Finding, create_finding
 
 _BEGIN = re.compile(rb"-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----")
@@ -25,10 +26,11 @@ def read_expiry_dates(data: bytes) -> list[datetime]:
 
     Raises ValueError if the data contains no certificate, or a damaged one.
     """
-    header_count = len(_BEGIN.findall(data))
+    pem = decode_text(data).encode()
+    header_count = len(_BEGIN.findall(pem))
     if not header_count:
         return [read_not_after(data)]
-    blocks = _PEM.findall(data)
+    blocks = _PEM.findall(pem)
     if len(blocks) != header_count:
         raise ValueError("it contains a truncated certificate")
     return [read_not_after(binascii.a2b_base64(text)) for _label, text in blocks]

@@ -18,6 +18,7 @@ from ...base.errors import ConfigError
 from ...base.files import read_regular
 from ...base.settings import Kind, read
 from ...net import transport
+from ...net.addresses import normalize_address
 from ..child import Child
 from ..findings import Finding, Scan, create_finding
 
@@ -139,7 +140,7 @@ _CERTIFICATE: dict[str, tuple[Kind, Any]] = {
 
 
 def _parse_probe(kind: str, server_type: str, name: str, options: Mapping[str, Any], option_path: str) -> Probe:
-    url, path = options["url"], _PATHS[server_type]
+    url, path = normalize_address(options["url"], server_type), _PATHS[server_type]
     transport.parse_url(url, f"{option_path}.url")
     if path and not url.endswith(path):
         url = url.rstrip("/") + path

@@ -16,6 +16,7 @@ from urllib.parse import urlsplit
 
 from ...base.errors import Code, RecoveryError, VaultError
 from ...base.files import read_regular
+from ...base.text_files import decode_certificates
 from ...base.untrusted import MAX_BYTES
 from ...vault.cluster import wait_for
 from ...vault.health import read_health
@@ -53,7 +54,7 @@ def read_ca(context: Context) -> str | None:
     """Return the CA certificates as text, for a host that does not have the file."""
     with suppress(OSError):
         if context.settings.ca_cert:
-            return read_regular(Path(context.settings.ca_cert).resolve(), MAX_BYTES).decode(errors="replace")
+            return decode_certificates(read_regular(Path(context.settings.ca_cert).resolve(), MAX_BYTES))
     return None
 
 

@@ -225,6 +225,7 @@ def note_origin(context: Context) -> None:
 def check_risks(context: Context) -> None:
     """Fail if the key shares are too few, or if the snapshot has a risk that the operator has not accepted."""
     settings, run, chosen = context.settings, context.run, context.state["chosen"]
+    settings.check_typed_shares()
     # With too few key shares, the temporary cluster would get a lower threshold, and keep it until a restart.
     if len(settings.shares) < context.plan["key_threshold"] and (settings.shares or not run["check_mode"]):
         raise RecoveryError(

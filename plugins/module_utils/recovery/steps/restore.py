@@ -225,7 +225,7 @@ def _token(context: Context) -> AbstractContextManager[str]:
         return nullcontext(context.tokens[-1])
     if settings.target_token:
         return nullcontext(settings.target_token)
-    return context.root_token(settings.target_key_shares or settings.shares)
+    return context.root_token(settings.target_shares)
 
 
 def _get_leader(context: Context) -> str:

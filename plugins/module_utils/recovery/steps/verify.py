@@ -180,7 +180,7 @@ def _revoke_restore_token(context: Context) -> None:
     """Revoke the root token that sent the snapshot. A failed restore keeps it, but seals the node at first."""
     if accessor := context.run.get("root_accessor"):
         try:
-            with context.root_token(context.settings.target_key_shares or context.settings.shares) as token:
+            with context.root_token(context.settings.target_shares) as token:
                 client = context.client(context.nodes[0], token)
                 client.request("POST", "auth/token/revoke-accessor", json={"accessor": accessor})
         except VaultError as error:

@@ -1,0 +1,58 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the address of a server as people paste it: from a browser, from a curl command, or from a file.
+
+Any other path stays, because a reverse proxy can serve the API below a prefix. A lone trailing slash stays too, because
+results repeat the address. An invalid address is left for the client to refuse.
+"""
+
+from __future__ import annotations
+
+import re
+
+from ..base.secret_values import clean_secret
+
+_END = r"/*(?:[?#].*)?"
+_STATUS = r"/-/(?:ready|healthy)"
+_PAGES = {
+    "vault": r"(?:/+ui(?:/vault(?:/[^?#]*)?)?|/+v1(?:/(?:sys|auth|secret)/[^?#]*)?)+" + _END,
+    "prometheus": rf"(?:/graph|/api/v1(?:/(?:query|query_range|alerts|rules|targets))?|{_STATUS}){_END}",
+    "alertmanager": rf"(?:/api/v2(?:/(?:alerts|silences|status))?|{_STATUS}){_END}|/*#/.*",
+}
+"""The paths that each server has itself. They cannot be the end of a prefix."""
+
+# These pages have names that are also usual for a prefix. A query or Prometheus' own port shows that it is the page.
+_PROMETHEUS_PAGE = r"/(?:query|alerts|rules|targets|status|config)/*"
+
+
+def normalize_address(text: str, server: str = "vault") -> str:
+    """Return the address without blanks, quotes, and the path of a web page or an API endpoint.
+
+    Args:
+        server: vault, prometheus or alertmanager. For any other server, the whole path stays. Only Vault has a default
+            scheme, https, and only for HOST:PORT.
+    """
+    address = clean_secret(text)
+    if address[:1] in ("'", '"') and address[-1] == address[0]:
+        address = address[1:-1]
+    if server == "vault" and re.match(r"(?:[\w.-]+|\[[\w:.]+\]):\d+(?:/|$)", address):
+        address = f"https://{address}"
+    # With an @, a slash may be part of a password. Nothing is cut then, so that the address is still refused.
+    match = re.fullmatch(r"(https?://)([^/?#@]+)([^?@]*(?:\?.*)?)", address, re.IGNORECASE)
+    if match is None:
+        return address
+    pages = _PAGES.get(server, "")
+    if server == "prometheus":
+        pages += f"|{_PROMETHEUS_PAGE}" + (_END if match[2].endswith(":9090") else r"\?.*")
+    return match[1].lower() + match[2] + re.sub(f"(?:{pages})$", "", match[3])
+
+
+def normalize_server_name(name: str) -> str:
+    """Return a host name for TLS. RFC 6066 forbids a trailing dot in SNI, and Go servers end the handshake."""
+    return name.strip().rstrip(".")
+
+
+def has_credentials(address: str) -> bool:
+    """Return whether an address has a user name, a password or a query string, which may contain a token."""
+    return bool(re.search(r"@|[?#].", address))
