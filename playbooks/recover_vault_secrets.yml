@@ -36,8 +36,8 @@
   gather_facts: false
   vars:
     __vault_secrets_stores: >-
-      {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=true)
-      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true) }}
+      {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=inventory_hostname == 'localhost')
+      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=inventory_hostname == 'localhost') }}
     __vault_secrets_node: "{{ vault_secrets_node | default({}) }}"
     __vault_secrets_directory: >-
       {{ vault_secrets_directory | default('~/vault-secrets-recovery') | custodes.security_dr.controller_path if inventory_hostname == 'localhost'

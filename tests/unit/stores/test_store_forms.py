@@ -3,8 +3,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A store as people write it gives the same options as the dictionary."""
 
+import argparse
+import io
+
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_tools
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
@@ -12,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.option
     parse_store,
     parse_stores,
 )
+from lab import archives
 
 S3 = {"type": "s3", "bucket": "b-1", "prefix": "prod/eu"}
 GCS = {**S3, "type": "gcs"}
@@ -131,3 +137,17 @@ def test_the_recovery_takes_urls_and_relative_paths(tmp_path, monkeypatch):
 def test_a_snapshot_url_gets_the_credentials_of_the_same_server(url, name, options):
     settings = recovery(snapshot=url, store={"url": "s3://b-1/old", "profile": "p"})
     assert (settings.from_store, settings.snapshot, settings.stores) == (True, name, [{**S3, **options}])
+
+
+@pytest.mark.parametrize("arguments", [["--store", "{url}"], ["--store", "~/store"], ["{url}/a.snap"]])
+def test_the_agent_fetches_from_a_url(tmp_path, monkeypatch, arguments):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    (tmp_path / "store").mkdir()
+    (tmp_path / "store" / "a.snap").write_bytes(archive := archives.archive())
+    command = next(command for command in COMMANDS if command.name == "snapshot")
+    command.add_arguments(parser := argparse.ArgumentParser())
+    words = [word.format(url=(tmp_path / "store").as_uri()) for word in arguments]
+    words = ["a.snap", *words] if "--store" in words else words
+    options = parser.parse_args(["fetch", *words, "--dest", f"{tmp_path}/out/", "--config", f"{tmp_path}/none"])
+    assert snapshot_tools.run(options, {}, io.StringIO()) == 0
+    assert (tmp_path / "out" / "a.snap").read_bytes() == archive
