@@ -181,7 +181,7 @@ def test_refuses(nodes: list[dict[str, Any]], facts: dict[str, Any], expected: s
 
 
 def test_refuses_other_storage_and_points_a_leaderless_cluster_to_the_quorum_recovery() -> None:
-    assert "needs Raft" in " ".join(decide([fresh_node(seal={**SEAL, "storage_type": "file"})]).problems)
+    assert "operator migrate" in " ".join(decide([fresh_node(seal={**SEAL, "storage_type": "file"})]).problems)
     survivor = {**serving_node(), "http_status": 429, "serving": False, "leader_address": None}
     assert "run recover_vault_quorum instead" in " ".join(decide([survivor, fresh_node(OTHER)]).problems)
 
