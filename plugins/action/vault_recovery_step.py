@@ -32,6 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.sett
     Settings,
     normalize_lists,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import is_in_date_folder
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
     STORES_SPEC,
     is_url,
@@ -130,6 +131,8 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
     snapshot = values.get("snapshot", "")
     is_path = "/" in snapshot or not (store or snapshot in ("latest", "previous"))
     try:
+        if store and is_in_date_folder(snapshot):
+            is_path = os.path.lexists(controller_path(snapshot))
         for name in ("directory", "ca_cert", "metrics_file", *(["snapshot"] if is_path else [])):
             values[name] = controller_path(values.get(name, ""))
         values["kubernetes"] = controller_kubeconfig(values.get("kubernetes", {}))

@@ -11,8 +11,9 @@ module: vault_raft_snapshot_find
 short_description: Find the newest valid Raft snapshot in a directory
 version_added: 1.0.0
 description:
-  - Verifies the C(*.snap) files in a directory, newest first, and returns the first valid one. Also reports why any
-    newer files were rejected. If O(path) is a file, the module verifies only that file.
+  - Verifies the snapshots in a directory and in its date folders, newest first, and returns the first valid one. Also
+    reports why any newer files were rejected. If O(path) is a file, the module verifies only that file.
+  - The names end in C(.snap) or C(.snapshot), with or without C(.gz).
   - Verifies at most O(candidates) snapshots, and fails if none of them is valid.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -85,6 +86,13 @@ rejected:
   type: list
   elements: dict
   sample: [{name: prod-20261124T020000Z.snap, store: /var/backups/vault, problem: it was truncated}]
+ignored:
+  description: Sentences that name the folders and files that were not considered.
+  returned: success
+  type: list
+  elements: str
+  version_added: 1.1.0
+  sample: ["Skipped in /var/backups/vault: links and special files: latest.snap."]
 index:
   description: Raft index of the snapshot.
   returned: success

@@ -15,8 +15,10 @@ description:
     manifest. Then it renames the file and writes the manifest as C(<name>.json). The file has mode 0600.
   - If a copy is invalid or cannot be read, the module tries the copy in the next store, then the previous snapshot.
     RV(rejected) lists the rejected copies.
-  - To download a snapshot that is flagged, that was not verified after its upload, or whose manifest is archived, you
-    must set O(name) to the name of that snapshot. The module then issues a warning.
+  - To download a snapshot that is flagged, or whose manifest is archived, you must set O(name) to the name of that
+    snapshot. The module then issues a warning.
+  - A snapshot without a manifest, such as one from another tool, is tried after all snapshots with a manifest. A
+    snapshot that was compressed a second time with gzip is written as the server wrote it.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -43,7 +45,8 @@ options:
     default: latest
   dest:
     description:
-      - Path to the new file or to a directory. If this is a directory, the snapshot keeps its name.
+      - Path to the new file or to a directory. If this is a directory, the snapshot keeps its name,
+        without C(.gz) and with a hyphen for each slash.
       - If the path ends with a slash, the module creates a missing directory with mode 0700.
       - An existing file with that name is replaced, so do not use the directory of a snapshot store.
     type: path
@@ -113,11 +116,18 @@ manifest:
   type: dict
   sample: {cluster_name: prod, vault_version: 1.21.0, seal_type: awskms, index: 4102, flagged: null}
 rejected:
-  description: Newer copies that are invalid, each with C(name), C(store) and C(problem).
+  description: Newer copies that are invalid or have no manifest, each with C(name), C(store) and C(problem).
   returned: success
   type: list
   elements: dict
   sample: [{name: prod-20261124T020000Z.snap, store: "s3://example-vault-snapshots/prod", problem: it was truncated}]
+ignored:
+  description: Sentences that name the folders and files that were not considered.
+  returned: success
+  type: list
+  elements: str
+  version_added: 1.1.0
+  sample: ["Skipped in /var/backups/vault: links and special files: latest.snap."]
 unreachable_stores:
   description: Stores that could not be read, each with C(store) and C(problem).
   returned: success

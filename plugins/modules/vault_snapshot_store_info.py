@@ -41,8 +41,8 @@ EXAMPLES = r"""
 
 RETURN = r"""
 latest:
-  description: Newest valid copy, which M(custodes.security_dr.vault_snapshot_fetch) tries first. V(null) if there is
-    none.
+  description: Newest valid copy, which M(custodes.security_dr.vault_snapshot_fetch) tries first. If no copy with a
+    manifest is valid, this is the newest copy without one, and C(verified) is false. V(null) if there is none.
   returned: success
   type: dict
   sample: {name: prod-20261124T020000Z.snap, store: /var/backups/vault, verified: true, flagged: null}
@@ -69,7 +69,7 @@ table:
   sample: ["prod-20261124T020000Z.snap  1h 12m  47 KiB  awskms  verified"]
 stores:
   description: Summary of each store, with the snapshot count, the number of unverified snapshots, the total size in
-    bytes, and warnings about missing protections.
+    bytes, warnings about missing protections, and in C(ignored) the folders and files that were not considered.
   returned: success
   type: list
   elements: dict

@@ -5,12 +5,14 @@
 
 from __future__ import annotations
 
+import gzip
 import os
 import time
 from datetime import datetime, timezone
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import find
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.identity import has_mount_of
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import restore
 from integration.test_vault_restore import _client, _read_marker, _write_marker, origin, other  # noqa: F401 - fixtures
 from lab.backup import RECOVERY_ROLE, back_up
@@ -29,17 +31,18 @@ def test_recovery_takes_the_newest_and_retention_keeps_them(origin, other, tmp_p
     (directory := tmp_path / "snapshots").mkdir(mode=0o700)
     origin.client().sys.enable_auth_method("approle")
     origin.client().write(RECOVERY_ROLE, token_ttl="1m")
-    names = [f"vault-202604{day}-020000.snap" for day in (22, 23, 24)]
+    names = [f"vault-202604{day}-020000.snap" for day in (22, 23)] + ["2026-04-24/vault.snap.gz"]
+    (directory / "2026-04-24").mkdir()
     for age, name in enumerate(names):
         _write_marker(origin, name)
         before = int(time.time())
         response = origin.nodes[0].request("GET", "sys/storage/raft/snapshot", token=origin.root_token)
-        (directory / name).write_bytes(response.content)
+        (directory / name).write_bytes(gzip.compress(response.content) if ".gz" in name else response.content)
         after = time.time()
         os.utime(directory / name, (after - age * 90 * 86400,) * 2)
 
     found = find(directory, 3, datetime.now(timezone.utc))
-    assert found.path.name == names[-1]
+    assert found.path == directory / names[-1]
     assert before <= datetime.fromisoformat(found.to_dict()["taken_at"]).timestamp() <= after + 0.5  # Go rounds.
 
     retention = {"max_age_days": 0, "min_count": 1}
@@ -52,6 +55,7 @@ def test_recovery_takes_the_newest_and_retention_keeps_them(origin, other, tmp_p
     other.unseal_all(origin.keys[: origin.threshold])
     wait_for("an active node", lambda: other.nodes[0].request("GET", "sys/health").status_code == 200)
     assert _read_marker(other) == names[-1]
+    assert has_mount_of(_client(other), found.path)
 
     # The first backup is later than the restored snapshot, so a lower Raft index would flag the second one.
     for _ in range(20):
@@ -59,4 +63,7 @@ def test_recovery_takes_the_newest_and_retention_keeps_them(origin, other, tmp_p
     wait_for_next_second()
     second = back_up(other.client(), other.ca_file, tmp_path, retention=retention)
     assert second.destinations[0]["pruned"] == [first.snapshot["name"]], second
-    assert {path.name for path in directory.glob("*.snap")} == {*names, second.snapshot["name"]}
+    assert {str(path.relative_to(directory)) for path in directory.rglob("*.snap*") if path.suffix != ".json"} == {
+        *names,
+        second.snapshot["name"],
+    }

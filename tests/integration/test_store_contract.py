@@ -131,6 +131,19 @@ def test_listing_stays_under_its_prefix(options: dict[str, Any]) -> None:
     assert [one.name for one in open_store({**options, option: parent}).list_snapshots()] == [OLD]
 
 
+def test_files_in_date_folders_are_listed_and_read(options: dict[str, Any]) -> None:
+    option = "path" if "path" in options else "prefix"
+    for folder in ("", "2026-12-01", "2026-12-01/west", "2026-12-02", "staging"):
+        put(open_store({**options, option: f"{options[option]}/{folder}"}), SMALL)
+    store = open_store(options)
+    listing = store.list_files()
+    assert listing.sizes == {folder + NAME: len(SMALL) for folder in ("", "2026-12-01/", "2026-12-02/")}
+    assert sorted(listing.folders) == ["2026-12-01/west/", "staging/"]
+    assert store.look_up(f"staging/{NAME}").size == len(SMALL)
+    with store.reader(f"2026-12-01/{NAME}") as chunks:
+        assert b"".join(chunks) == SMALL
+
+
 def test_missing_snapshot_or_invalid_name_is_refused(options: dict[str, Any]) -> None:
     store = open_store(options)
     for name, message in ((NAME, store.label), (f"../{NAME}", "not a valid snapshot name")):

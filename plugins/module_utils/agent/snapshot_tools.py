@@ -14,12 +14,13 @@ from pathlib import Path
 from typing import Any, Optional, TextIO
 
 from ..backup import diff
-from ..backup.fetch import LATEST, PREVIOUS, fetch
+from ..backup.fetch import LATEST, PREVIOUS, FetchResult, describe_foreign, fetch
 from ..backup.listing import summarize_stores
 from ..base.errors import ConfigError, CustodesError, StoreError
 from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
+from ..snapshot.names import cluster_in_name
 from ..stores import open_store
 from ..stores.base import Store
 from ..stores.metered import MeteredStore
@@ -55,18 +56,30 @@ def _list(stores: Sequence[Store], options: Any) -> Result:
 def _verify(stores: Sequence[Store], options: Any) -> Result:
     """Download and verify one snapshot in each store. A store's newest copy is not replaced by an older one."""
     name, now, copies = (options.names or [LATEST])[0], datetime.now(timezone.utc), []
+    notes: list[str] = []
     for store in stores:
         try:
             with _make_work_directory(options.dest) as directory:
                 fetched = fetch([store], name, directory, 1, now)
-            problems = [f"{one['name']}: {one['problem']}" for one in fetched.rejected] + fetched.warnings
+            problems, remarks = _judge(fetched)
+            notes += remarks
             copies.append(
                 {"store": store.label, "name": fetched.copy.entry.name, "problem": " ".join(problems) or None}
             )
         except (CustodesError, OSError) as error:
             copies.append({"store": store.label, "name": name, "problem": str(error)})
     lines = [f"{one['store']}: {one['problem'] or str(one['name']) + ' is valid'}" for one in copies]
-    return {"copies": copies, "ok": not any(one["problem"] for one in copies)}, lines
+    return {"copies": copies, "notes": notes, "ok": not any(one["problem"] for one in copies)}, lines + notes
+
+
+def _judge(fetched: FetchResult) -> tuple[list[str], list[str]]:
+    """Return the problems and the notes. A missing manifest is a problem only for a name of this cluster's backup."""
+    cluster = cluster_in_name(fetched.copy.entry.name)
+    foreign = [one for one in fetched.newer_foreign if not cluster or cluster_in_name(one["name"]) != cluster]
+    notes = [f"{one['name']}: {one['problem']}" for one in foreign]
+    notes += [describe_foreign(fetched.copy)] if fetched.manifest is None else []
+    findings = [f"{one['name']}: {one['problem']}" for one in fetched.rejected] + fetched.warnings
+    return [text for text in findings if text not in notes], notes + fetched.ignored
 
 
 def _fetch(stores: Sequence[Store], options: Any) -> Result:
@@ -75,6 +88,7 @@ def _fetch(stores: Sequence[Store], options: Any) -> Result:
         make_directory(dest)
     fetched = fetch(stores, name, dest, CANDIDATES, datetime.now(timezone.utc))
     lines = [f"Skipped {one['name']} in {one['store']}: {one['problem']}" for one in fetched.rejected]
+    lines += fetched.ignored
     lines += [f"Warning: {text}" for text in (*(one["problem"] for one in fetched.unreachable), *fetched.warnings)]
     result = {**fetched.to_dict(), "warnings": fetched.warnings, "ok": True}
     return result, [*lines, f"{fetched.path} is a verified copy from {fetched.copy.store.label}."]

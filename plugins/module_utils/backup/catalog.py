@@ -17,9 +17,9 @@ from ..base.text import escape_line
 from ..base.times import parse_timestamp
 from ..base.untrusted import DataError
 from ..snapshot.archive import SnapshotReader
-from ..snapshot.manifest import Manifest
-from ..snapshot.names import UNKNOWN_TIME, time_in_name
-from ..stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, check_name
+from ..snapshot.manifest import Manifest, is_manifest
+from ..snapshot.names import UNKNOWN_TIME, is_snapshot_name, time_in_name
+from ..stores.base import MAX_NAME_BYTES, Listing, Store, StoredSnapshot, check_name
 
 _NO_TIME = datetime.min.replace(tzinfo=timezone.utc)
 
@@ -81,7 +81,7 @@ class Copy:
         Raises FileError.
         """
         try:
-            check_name(self.entry.name)
+            check_name(self.entry.name, reading=True)
         except StoreError as error:
             raise ManifestError(str(error)) from error
         with isolate_store(self.store):
@@ -140,7 +140,7 @@ class Copy:
 
 def flag_if_misdated(entry: StoredSnapshot, manifest: Manifest | None) -> Manifest | None:
     """Return the manifest. Set ``flagged`` if the manifest shows that the snapshot is older than `entry` claims."""
-    if manifest is None:
+    if manifest is None or not is_manifest(manifest):
         return None
     if flagged := manifest.get("flagged"):
         # Escape and shorten the reason: messages quote it, and anyone who can write to the store can set it.
@@ -169,7 +169,7 @@ def get_time(manifest: Manifest | None, written_at: int = 0) -> datetime:
     return get_recorded_time(manifest or {}) or datetime.fromtimestamp(written_at, timezone.utc)
 
 
-def _date_by_header(store: Store, entry: StoredSnapshot) -> StoredSnapshot:
+def date_by_header(store: Store, entry: StoredSnapshot) -> StoredSnapshot:
     """Return the entry with the time and the Raft index from the start of its archive. Raises FileError."""
     with isolate_store(store), store.reader(entry.name) as chunks:
         written_at, index = SnapshotReader().read_start(chunks)
@@ -180,35 +180,17 @@ def _date_by_manifest(store: Store, entry: StoredSnapshot) -> StoredSnapshot:
     """Return the entry with the time and the Raft index from its manifest, otherwise from its archive."""
     with suppress(FileError):
         manifest = store.read_manifest(entry.name) or {}
+        if not is_manifest(manifest):
+            return replace(entry, has_manifest=False)
         if recorded := get_recorded_time(manifest):
             return replace(entry, taken_at=recorded, index=manifest.get("index") or 0)
     with suppress(FileError):
-        return _date_by_header(store, entry)
+        return date_by_header(store, entry)
     return entry
 
 
-def date_unverified(copies: Iterable[Copy], limit: int | None = None) -> list[Copy]:
-    """Return the copies without a manifest, newest first, with the times in their tar headers instead of their names.
-
-    Args:
-        limit: maximum number of copies to read and return, because each requires a request. The last names are read.
-    """
-    dated = []
-    failed: set[str] = set()
-    for copy in sorted((copy for copy in copies if not copy.entry.has_manifest), key=_order, reverse=True)[:limit]:
-        entry = replace(copy.entry, taken_at=UNKNOWN_TIME)
-        try:
-            if copy.store.label not in failed:
-                entry = _date_by_header(copy.store, entry)
-        except FileError as error:
-            # Do not wait for the timeout of a failed service once for each copy.
-            if limit is not None and not (isinstance(error, RefusedError) or may_affect_one_item(error)):
-                failed.add(copy.store.label)
-        dated.append(replace(copy, entry=entry))
-    return sorted(dated, key=_order, reverse=True)
-
-
-def _order(copy: Copy) -> tuple[datetime, int, str]:
+def order(copy: Copy) -> tuple[datetime, int, str]:
+    """Return the key that sorts copies by age, oldest first."""
     return copy.entry.taken_at, copy.entry.index, copy.entry.name
 
 
@@ -234,33 +216,36 @@ def isolate_store(store: Store) -> Iterator[None]:
         raise StoreError(f"Cannot process a response of {store.label}: {error!r:.200}.") from error
 
 
-def list_store(store: Store, name: str | None = None) -> list[Copy]:
-    """Return the copies in one store, newest first. For `name`, see `list_copies`. Raises FileError.
+def list_store(store: Store, name: str | None = None, listings: dict[str, Listing] | None = None) -> list[Copy]:
+    """Return the copies in one store, newest first. For the arguments, see `list_copies`. Raises FileError.
 
     The timestamp in a name saves the request for the manifest, and `flag_if_misdated` checks it when the manifest is
-    read. Nothing checks the name of a copy without a manifest, so use `date_unverified` for its time.
+    read. Nothing checks the name of a copy without a manifest, so use `inventory.take_inventory` for its time.
     """
     with isolate_store(store):
         entries = [
             _date_by_manifest(store, entry) if entry.has_manifest and not time_in_name(entry.name) else entry
-            for entry in _list_or_look_up(store, name)
+            for entry in _list_or_look_up(store, name, listings)
         ]
     entries.sort(key=lambda entry: (entry.taken_at, entry.index, entry.name), reverse=True)
     return [Copy(store, entry, entries) for entry in entries]
 
 
-def list_copies(stores: Sequence[Store], name: str | None = None) -> tuple[list[Copy], list[dict[str, str]]]:
+def list_copies(
+    stores: Sequence[Store], name: str | None = None, listings: dict[str, Listing] | None = None
+) -> tuple[list[Copy], list[dict[str, str]]]:
     """Return all copies in all stores, and the stores that could not be read.
 
     If a store refuses to list its snapshots or has too many, and `name` is set, look up only that snapshot.
-    Also look it up if the listing lacks it.
+    Also look it up if the listing lacks it. With `listings`, include the names that only other tools use, and add the
+    listing of each store under its label.
     Raises FileError if no store could be read.
     """
     copies: list[Copy] = []
     unreachable = []
     for store in stores:
         try:
-            copies += list_store(store, name)
+            copies += list_store(store, name, listings)
         except FileError as error:
             unreachable.append({"store": store.label, "problem": str(error)})
     if len(unreachable) == len(stores):
@@ -269,9 +254,15 @@ def list_copies(stores: Sequence[Store], name: str | None = None) -> tuple[list[
     return copies, unreachable
 
 
-def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
+def _list_or_look_up(store: Store, name: str | None, listings: dict[str, Listing] | None) -> list[StoredSnapshot]:
+    # Any other word may be a mistyped keyword or time, so only a listing can show that it is a name.
+    requested, name = name, name if name and (is_snapshot_name(name) or "/" in name) else None
     try:
-        entries = store.list_snapshots()
+        if listings is not None and hasattr(store, "list_files"):
+            listings[store.label] = store.list_files()
+            entries = listings[store.label].get_snapshots(requested)
+        else:
+            entries = store.list_snapshots()
     except StoreError as refusal:
         # One key that the service cannot list must not block a request by name.
         has_responded = isinstance(refusal, (RefusedError, InvalidResponseError)) or hasattr(refusal, "status")
@@ -286,14 +277,6 @@ def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
         with suppress(FileError):
             return [*entries, store.look_up(name)]
     return entries
-
-
-def list_unverified(copies: Iterable[Copy], after: datetime, now: datetime) -> list[dict[str, str]]:
-    """Return a rejection for the newest copy that is dated after `after` and has no manifest, if there is one."""
-    newer = (copy for copy in date_unverified(copies, MAX_COMPARED) if after < copy.entry.taken_at <= now)
-    problem = "it has no manifest, so it is used only if you request it by name"
-    newest = max(newer, key=lambda copy: copy.entry.taken_at, default=None)
-    return [{"name": newest.entry.name, "store": newest.store.label, "problem": problem}] if newest else []
 
 
 def find_future_dated(entries: Iterable[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:
@@ -312,7 +295,7 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
     index is higher than the index of the newest snapshot with a plausible date. Otherwise, it sorts last.
     """
     sorted_copies = [copy for copy in copies if copy.entry.has_manifest or not verified_only]
-    sorted_copies.sort(key=_order, reverse=True)
+    sorted_copies.sort(key=order, reverse=True)
     future = [copy for copy in sorted_copies if copy.entry.taken_at > now + MAX_CLOCK_SKEW]
     past = [copy for copy in sorted_copies[len(future) :] if copy.entry.taken_at != UNKNOWN_TIME]
     if not future or not past:

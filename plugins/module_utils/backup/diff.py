@@ -137,7 +137,8 @@ def compare(stores: Sequence[Store], names: Sequence[str], directory: Path) -> d
     order = [kind for kind, _pattern in _KINDS]
     rows = sorted(groups.items(), key=lambda item: (order.index(item[0][0]), item[0][1:]))
     shown: Counter[str] = Counter()
-    table = []
+    skipped = [f"Skipped {one['name']} in {one['store']}: {one['problem']}" for one in (*old.rejected, *new.rejected)]
+    table = list(dict.fromkeys([*skipped, *old.ignored, *new.ignored]))
     for (kind, path, status), count in rows:
         shown[kind] += 1
         if shown[kind] <= 50:

@@ -17,6 +17,7 @@ from ..base.files import explain, new_file
 from ..base.paths import make_directory
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
 from ..snapshot.manifest import Manifest, Origin, remove_stale_manifest, write_manifest
+from ..stores.base import is_valid_name
 from ..vault.audit import read_declared_devices
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name
@@ -148,7 +149,11 @@ def find_recent(dest: Path, max_age: timedelta, now: datetime) -> SnapshotFile |
     except (SnapshotError, FileError):
         return None
     taken_at = snapshot.copy.entry.taken_at
-    if now - taken_at > max_age or snapshot.info is None:
+    if (
+        now - taken_at > max_age
+        or snapshot.info is None
+        or (dest.is_dir() and not is_valid_name(snapshot.copy.entry.name))
+    ):
         return None
     return SnapshotFile(snapshot.path, snapshot.info, snapshot.manifest or {}, taken_at, 0.0, True)
 

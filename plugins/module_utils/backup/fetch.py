@@ -18,25 +18,26 @@ from ..base.files import explain, new_file, write_json
 from ..base.times import parse_datetime
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
 from ..snapshot.chosen import ChosenSnapshot, RestoreTest, describe_content
+from ..snapshot.compression import unwrap
 from ..snapshot.manifest import Manifest, check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
-from ..snapshot.names import SUFFIX, UNKNOWN_TIME, format_taken_at, taken_at
+from ..snapshot.names import SUFFIX, UNKNOWN_TIME, format_taken_at, get_local_name, is_snapshot_name, taken_at
 from ..stores.base import Store, StoredSnapshot, is_valid_name, limit_size
 from ..stores.filesystem import FilesystemStore
 from .catalog import (
+    MAX_CLOCK_SKEW,
+    MAX_COMPARED,
     Copy,
     affects_one_item,
-    date_unverified,
     describe_ignored,
     flag_if_misdated,
     get_time,
     isolate_store,
-    list_copies,
     list_ignored,
     list_store,
-    list_unverified,
     sort_newest_first,
 )
 from .generations import describe_later_rekey
+from .inventory import MAX_HEADERS, Inventory, get_likely_time, take_inventory
 from .restore_tests import describe_damage, read_restore_test
 
 LATEST, PREVIOUS = "latest", "previous"
@@ -46,24 +47,39 @@ _MAX_REJECTED = 100
 _MAX_UNDATED = 10
 
 
-def select_candidates(copies: list[Copy], name: str, now: datetime) -> list[Copy]:
-    """Return the copies to try, in that order. For `name` see `fetch.fetch`. Raises SnapshotError."""
-    if name in (LATEST, PREVIOUS):
-        return sort_newest_first(copies, now)
-    if name.endswith(SUFFIX):
-        return sorted(
-            (copy for copy in copies if copy.entry.name == name), key=lambda copy: not copy.entry.has_manifest
-        )
+def _parse_cutoff(name: str) -> datetime | None:
     try:
-        cutoff = parse_datetime(name)
+        return parse_datetime(name)
     except ValueError:
-        raise SnapshotError(
-            f"'{name}' is not a valid snapshot. Use '{LATEST}', '{PREVIOUS}', a snapshot name ending in {SUFFIX}, or a "
-            "time such as 2026-11-24T05:30:00Z."
-        ) from None
-    if cutoff.tzinfo is None:
+        return None
+
+
+def _select_by_name(inventory: Inventory, name: str) -> list[Copy]:
+    """Return the copies to try, those with a manifest first. Raises SnapshotError."""
+    copies = [copy for copy in inventory.copies if copy.entry.name == name]
+    if copies or is_snapshot_name(name) or "/" in name:
+        return copies
+    if _parse_cutoff(name):
         raise SnapshotError(f"The time '{name}' has no time zone. Add Z for UTC, or an offset such as +01:00.")
-    return sort_newest_first((copy for copy in copies if UNKNOWN_TIME < copy.entry.taken_at <= cutoff), now)
+    raise SnapshotError(
+        f"'{name}' is not a valid snapshot. Use '{LATEST}', '{PREVIOUS}', the name of a file in the store, or a time "
+        "such as 2026-11-24T05:30:00Z."
+    )
+
+
+def _select_by_age(inventory: Inventory, name: str, cutoff: datetime | None, now: datetime) -> list[Copy]:
+    """Return the copies to try: those with a manifest, newest first, and then the others."""
+    own, foreign = (
+        [copy for copy in copies if cutoff is None or UNKNOWN_TIME < copy.entry.taken_at <= cutoff]
+        for copies in (inventory.own, inventory.foreign)
+    )
+    own = sort_newest_first(own, now)
+    if name == PREVIOUS and own:
+        foreign = [copy for copy in foreign if UNKNOWN_TIME < copy.entry.taken_at < own[0].entry.taken_at]
+    # A copy that has lost its manifest is not foreign. The manifest in another store may flag it.
+    names = {copy.entry.name for copy in inventory.own}
+    foreign = [copy for copy in foreign if copy.entry.name not in names]
+    return [*own, *sort_newest_first(foreign, now, verified_only=False)]
 
 
 def describe_not_found(
@@ -78,14 +94,17 @@ def describe_not_found(
     reasons += [f"{entry['store']} could not be read: {entry['problem']}" for entry in unreachable]
     if not reasons:
         reasons.append("there is no snapshot that matches" if copies else "there is no snapshot")
-        if not all(copy.entry.has_manifest for copy in copies):
-            reasons.append("a snapshot without a manifest is used only if you request it by name")
     untried = sorted({copy.entry.name for copy in copies} - {entry["name"] for entry in rejected}, reverse=True)
     advice = (
         f" Not tried: {', '.join(untried[:5])}{' and more' if untried[5:] else ''}; you can request any of them by "
         "name."
     )
     return f"Cannot find a valid snapshot for '{name}': {'; '.join(reasons)}.{advice if untried else ''}"
+
+
+def _make_not_found(name: str, inventory: Inventory, rejected: list[dict[str, str]]) -> SnapshotError:
+    message = describe_not_found(name, inventory.copies, rejected, inventory.unreachable)
+    return SnapshotError(" ".join([message, *inventory.notes]))
 
 
 class _RejectedError(Exception):
@@ -111,6 +130,8 @@ class FetchResult:
         warnings: reasons to doubt the chosen snapshot.
         rekey: warning that the cluster's keys changed later, or None if no newer snapshot shows a key change.
         restore_test: see `read_restore_test`.
+        ignored: sentences that name the folders and files that were not considered.
+        newer_foreign: the items of `rejected` that were passed over only because they have no manifest.
     """
 
     copy: Copy
@@ -123,6 +144,8 @@ class FetchResult:
     warnings: list[str] = field(default_factory=list)
     rekey: str | None = None
     restore_test: RestoreTest | None = None
+    ignored: list[str] = field(default_factory=list)
+    newer_foreign: list[dict[str, str]] = field(default_factory=list)
 
     def to_dict(self) -> ChosenSnapshot:
         """Return the result of the module."""
@@ -139,6 +162,7 @@ class FetchResult:
             "restore_test": self.restore_test,
             "store_clock_offset": getattr(self.copy.store, "clock_offset", None),
             "rejected": self.rejected,
+            "ignored": self.ignored,
             "unreachable_stores": self.unreachable,
         }
         return {**result, **describe_content(self.info)} if self.info else result
@@ -158,8 +182,9 @@ def fetch(
     Args:
         stores: stores to choose from.
         name: ``latest``, ``previous`` (the second newest), a snapshot name, or an ISO 8601 timestamp. A timestamp
-            selects the newest snapshot taken at or before that time.
-        dest: file to replace, or a directory in which the snapshot keeps its name.
+            selects the newest snapshot taken at or before that time. Unless it is requested by name, a snapshot without
+            a manifest is tried after all those with one.
+        dest: file to replace, or a directory for a file with the name from `get_local_name`.
         candidates: maximum number of snapshots to try. Each may have copies in several stores. A snapshot that is
             requested by name is the only candidate.
         now: current time on this host.
@@ -170,27 +195,37 @@ def fetch(
         SnapshotError: there is no valid candidate. The message lists the rejected copies and the reasons.
         FileError: no store can be read, or the file cannot be written.
     """
-    copies, unreachable = list_copies(stores, name if name.endswith(SUFFIX) else None)
+    cutoff = _parse_cutoff(name)
+    cutoff = cutoff if cutoff and cutoff.tzinfo else None
+    by_name = cutoff is None and name not in (LATEST, PREVIOUS)
+    if by_name:
+        inventory = take_inventory(stores, name=name, limit=0)
+        chosen = _select_by_name(inventory, name)
+    else:
+        inventory = take_inventory(stores, limit=max(candidates, MAX_COMPARED), before=cutoff)
+        chosen = _select_by_age(inventory, name, cutoff, now)
 
     def load_copy(copy: Copy, manifest: Manifest | None) -> FetchResult:
         # In check mode, the directory may not exist yet.
         is_directory = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
-        fetched = FetchResult(copy, dest / copy.entry.name if is_directory else dest, manifest, unreachable=unreachable)
+        path = dest / get_local_name(copy.entry.name) if is_directory else dest
+        fetched = FetchResult(copy, path, manifest, unreachable=inventory.unreachable)
         _download_if_needed(fetched, check)
         fetched.warnings = _get_copy_warnings(fetched, expects_manifest=True)
         return fetched
 
-    chosen = select_candidates(copies, name, now)
     fetched, rejected = _find_first_usable(
-        chosen, load_copy, candidates, by_name=name.endswith(SUFFIX), skip_newest=name == PREVIOUS, seal_type=seal_type
+        chosen, load_copy, candidates, by_name=by_name, skip_newest=name == PREVIOUS, seal_type=seal_type
     )
-    searched = [] if name.endswith(SUFFIX) else stores
+    searched = [] if by_name else stores
     if fetched is None:
-        raise SnapshotError(describe_not_found(name, copies, rejected + list_ignored(searched), unreachable))
-    _report_ignored(fetched, searched)
-    _report_undated(fetched, [copy for copy in copies if searched and copy.entry.has_manifest])
-    fetched.rejected += list_unverified(copies, fetched.copy.entry.taken_at, now) if name == LATEST else []
-    fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, copies)
+        raise _make_not_found(name, inventory, rejected + list_ignored(searched))
+    if not by_name:
+        _report_ignored(fetched, stores, inventory)
+        _report_undated(fetched, inventory.own if fetched.manifest else [*inventory.own, *inventory.foreign])
+    if not by_name and name != PREVIOUS:
+        _report_newer_foreign(fetched, inventory.foreign, cutoff or now + MAX_CLOCK_SKEW)
+    fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, inventory.own)
     return fetched
 
 
@@ -214,10 +249,11 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         raise SnapshotError(f"Cannot read {path}: {explain(error)}. Check its owner and mode.") from error
     store = FilesystemStore(str(path if is_directory else path.parent))
     if is_directory:
-        listed = list_store(store)
-        copies = [*(copy for copy in listed if copy.entry.has_manifest), *date_unverified(listed)]
+        inventory = take_inventory([store], limit=MAX_HEADERS)
     else:
-        copies = [Copy(store, StoredSnapshot(path.name, taken_at(path.name), status.st_size, False))]
+        entry = StoredSnapshot(path.name, taken_at(path.name), status.st_size, False)
+        inventory = Inventory([], [], [Copy(store, entry)])
+    copies = [*inventory.own, *inventory.foreign]
 
     def load_copy(copy: Copy, manifest: Manifest | None) -> FetchResult:
         file = path / copy.entry.name if is_directory else path
@@ -238,8 +274,8 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
     chosen = sort_newest_first(copies, now, verified_only=False)
     fetched, rejected = _find_first_usable(chosen, load_copy, candidates, by_name=not is_directory, seal_type=seal_type)
     if fetched is None:
-        raise SnapshotError(describe_not_found(str(path), copies, rejected + list_ignored([store]), []))
-    _report_ignored(fetched, [store] if is_directory else [])
+        raise _make_not_found(str(path), inventory, rejected + list_ignored([store]))
+    _report_ignored(fetched, [store] if is_directory else [], inventory)
     _report_undated(fetched, copies)
     with suppress(FileError):
         neighbors = copies if is_directory else list_store(store)
@@ -247,10 +283,24 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
     return fetched
 
 
-def _report_ignored(fetched: FetchResult, stores: Sequence[Store]) -> None:
+def _report_ignored(fetched: FetchResult, stores: Sequence[Store], inventory: Inventory) -> None:
     """Warn about snapshots with invalid names, and list them as rejected unless they are older than the chosen one."""
+    fetched.ignored = inventory.notes
     fetched.warnings += describe_ignored(stores)
     fetched.rejected += list_ignored(stores, fetched.copy.entry.taken_at)
+
+
+def _report_newer_foreign(fetched: FetchResult, foreign: Sequence[Copy], until: datetime) -> None:
+    """List the copies without a manifest that are newer than the chosen one, by their header or else by their name."""
+    reported = {fetched.copy.entry.name, *(rejection["name"] for rejection in fetched.rejected)}
+    newer = [
+        copy
+        for copy in foreign
+        if copy.entry.name not in reported and fetched.copy.entry.taken_at < get_likely_time(copy) <= until
+    ]
+    problem = "it is newer, but it has no manifest, so its cluster is unknown. To use it, request it by name"
+    fetched.newer_foreign = [_reject(copy, problem) for copy in newer[:_MAX_UNDATED]]
+    fetched.rejected += fetched.newer_foreign
 
 
 def _report_undated(fetched: FetchResult, copies: Sequence[Copy]) -> None:
@@ -301,7 +351,8 @@ def _find_first_usable(
             break
         try:
             # A file that is specified by path may have a name that is not valid in a store.
-            manifest = copy.compared_manifest() if is_valid_name(name) and not refusal else None
+            may_have_manifest = is_valid_name(name) or copy.entry.has_manifest
+            manifest = copy.compared_manifest() if may_have_manifest and not refusal else None
         except FileError as error:
             if by_name and isinstance(error, RefusedError):
                 queue.append((copy, str(error)))
@@ -359,11 +410,16 @@ def _reject(copy: Copy, problem: str) -> dict[str, str]:
     return {"name": copy.entry.name, "store": copy.store.label, "problem": problem[:2000]}
 
 
+def describe_foreign(copy: Copy) -> str:
+    """Return the warning about a chosen snapshot without a manifest."""
+    return f"{copy.entry.name} in {copy.store.label} has no manifest, so its source cluster is unknown."
+
+
 def _get_copy_warnings(fetched: FetchResult, *, expects_manifest: bool) -> list[str]:
     copy, manifest = fetched.copy, fetched.manifest or {}
     location = f"{copy.entry.name} in {copy.store.label}"
     if fetched.manifest is None and expects_manifest:
-        return [f"{location} has no manifest: it was never verified in that store, and its source cluster is unknown."]
+        return [describe_foreign(copy)]
     if manifest.get("flagged"):
         return [f"{location} is flagged: {manifest['flagged']}. Restore it only if you know why this happened."]
     if ahead := copy.find_higher_index(fetched.info.index if fetched.info else manifest.get("index") or 0):
@@ -397,17 +453,15 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
         raise _RejectedError("it is encrypted. Give the private age key with --identity, or in age_identity")
     # The reason for a flag may have made the manifest too large for the restore.
     check_fields(manifest or {}, f"{fetched.copy.entry.name}.json")
-    if manifest is not None and path.is_file():
+    if path.is_file():
         with suppress(SnapshotError, FileError, OSError):
-            info = verify_file(path)
-            if info.sha256 == manifest.get("sha256"):
+            info = verify(path) if manifest is None else verify_file(path)
+            if info.sha256 == (_verify_remote(fetched).sha256 if manifest is None else manifest.get("sha256")):
                 _check_index(manifest, info)
                 fetched.info = info
-                fetched.changed = read_manifest(path) != manifest
+                fetched.changed = manifest is not None and read_manifest(path) != manifest
     if check and fetched.info is None and not (manifest or {}).get("passport"):
-        # Not through base/: this opens the null device.
-        with Path(os.devnull).open("wb") as sink:
-            fetched.info = _receive(fetched.copy, path, sink)
+        fetched.info = _verify_remote(fetched)
         _check_manifest(manifest, fetched.info)
     if check or not fetched.changed:
         return
@@ -420,6 +474,12 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
             raise _CannotWriteError(
                 f"{path} was written and verified, but its manifest could not be written: {error}"
             ) from error
+
+
+def _verify_remote(fetched: FetchResult) -> SnapshotInfo:
+    # Not through base/: this opens the null device.
+    with Path(os.devnull).open("wb") as sink:
+        return _receive(fetched.copy, fetched.path, sink)
 
 
 def _download(copy: Copy, path: Path, manifest: Manifest | None) -> SnapshotInfo:
@@ -439,7 +499,7 @@ def _receive(copy: Copy, path: Path, file: IO[bytes]) -> SnapshotInfo:
         with ExitStack() as stack:
             with isolate_store(copy.store):
                 chunks = stack.enter_context(copy.store.reader(copy.entry.name))
-            for chunk in limit_size(chunks, copy.entry.name, copy.entry.size):
+            for chunk in unwrap(limit_size(chunks, copy.entry.name, copy.entry.size)):
                 reader.feed(chunk)
                 try:
                     file.write(chunk)

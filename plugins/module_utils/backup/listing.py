@@ -12,19 +12,18 @@ from typing import Any
 
 from ..base.errors import FileError
 from ..base.text import escape_line
-from ..snapshot.names import format_taken_at
+from ..snapshot.names import UNKNOWN_TIME, format_taken_at
 from ..stores.base import Store
 from .catalog import (
     MAX_COMPARED,
     Copy,
-    date_unverified,
     describe_ignored,
     get_recorded_time,
     isolate_store,
     iter_valid_copies,
-    list_copies,
     sort_newest_first,
 )
+from .inventory import take_inventory
 from .restore_tests import read_restore_test
 
 
@@ -37,9 +36,14 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict
     Raises:
         FileError: no store can be read.
     """
-    copies, unreachable = list_copies(stores)
-    unverified = date_unverified(copies, max(limit, MAX_COMPARED))
-    descriptions = [_describe(copy) for copy in [*sort_newest_first(copies, now), *unverified][: max(limit, 0)]]
+    inventory = take_inventory(stores, limit=max(limit, MAX_COMPARED))
+    copies, unreachable = inventory.copies, inventory.unreachable
+    # Newer snapshots of other tools may take up to half of a full list.
+    shown = sort_newest_first(copies, now)[: max(limit, 0)]
+    oldest = shown[-1].entry.taken_at if shown and len(shown) == limit else None
+    newer = [copy for copy in inventory.foreign if oldest and copy.entry.taken_at > oldest][: limit // 2]
+    shown = [*shown[: len(shown) - len(newer)], *inventory.foreign][: max(limit, 0)]
+    descriptions = [_describe(copy) for copy in shown]
     problems = {failure["store"]: failure["problem"] for failure in unreachable}
     newest = []
     for store in stores:
@@ -50,14 +54,18 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict
             problems[store.label] = str(error)
             if len(problems) == len(stores):
                 raise
-    latest = next(map(_describe, sort_newest_first(newest, now)), None)
+    newest = newest or [copy for copy in inventory.foreign if copy.entry.taken_at != UNKNOWN_TIME]
+    latest = next(map(_describe, sort_newest_first(newest, now, verified_only=False)), None)
     return {
         "latest": latest,
         "snapshots": sorted(
             descriptions, key=lambda snapshot: (not snapshot["verified"], snapshot["flagged"] is not None)
         ),
-        "table": _format_table(descriptions, len(copies), now) + describe_ignored(stores),
-        "stores": [_describe_store(store, copies, problems.get(store.label)) for store in stores],
+        "table": _format_table(descriptions, len(copies), now) + inventory.notes + describe_ignored(stores),
+        "stores": [
+            {**_describe_store(store, copies, problems.get(store.label)), "ignored": inventory.ignored[store.label]}
+            for store in stores
+        ],
     }
 
 

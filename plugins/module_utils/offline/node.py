@@ -182,6 +182,8 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
         raise RestoredNodeError(f"{snapshot.path} was not verified.")
     seal_type = _check_seal(info, options, snapshot.copy.entry.name)
     binary = options.vault_binary or ("bao" if known_product(manifest) == OPENBAO else "vault")
+    if not (options.vault_binary or manifest or shutil.which(binary)) and shutil.which("bao"):
+        binary = "bao"
     if not (path := shutil.which(binary)):
         raise RestoredNodeError(f"Cannot find {binary}. Nothing was started. Install it, or set vault_binary.")
     check_resources(directory, info.state_size)

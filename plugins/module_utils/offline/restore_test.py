@@ -8,13 +8,14 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional, TypedDict, cast
 
-from ..backup.catalog import isolate_store, iter_valid_copies, list_copies
+from ..backup.catalog import isolate_store, iter_valid_copies, sort_newest_first
 from ..backup.fetch import FetchResult
+from ..backup.inventory import get_likely_time, take_inventory
 from ..backup.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..base import textfile
 from ..base.durations import SECONDS
@@ -152,7 +153,8 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
     except CustodesError as error:
         report.update({"result": DAMAGED if isinstance(error, ContentError) else FAILED, "problem": str(error)})
     report["seconds"] = round(time.monotonic() - started)
-    if snapshot:
+    # A listing shows a result only with a manifest, and the tool that made the snapshot would never delete it.
+    if snapshot and snapshot.manifest is not None:
         _publish(settings.stores, snapshot, report)
     if settings.metrics_file:
         textfile.write(settings.metrics_file, render_metrics(report))
@@ -162,9 +164,16 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
 
 def _find_newest(stores: Sequence[Store]) -> str:
     """Return the name of the newest snapshot. A download of "latest" would fall back to an older one, and pass."""
-    for copy, _manifest in iter_valid_copies(list_copies(stores)[0], datetime.now(timezone.utc)):
+    inventory, now = take_inventory(stores), datetime.now(timezone.utc)
+    for copy, _manifest in iter_valid_copies(inventory.own, now):
         return copy.entry.name
-    raise RestoredNodeError(f"There is no verified snapshot in {', '.join(store.label for store in stores)}.")
+    if inventory.foreign and not inventory.own:
+        likely = (
+            replace(copy, entry=replace(copy.entry, taken_at=get_likely_time(copy))) for copy in inventory.foreign
+        )
+        return sort_newest_first(likely, now, verified_only=False)[0].entry.name
+    problem = f"There is no verified snapshot in {', '.join(store.label for store in stores)}."
+    raise RestoredNodeError(" ".join([problem, *inventory.notes]))
 
 
 def _check_content(node: Restored, canaries: Sequence[str], warnings: list[str]) -> None:

@@ -140,7 +140,7 @@ def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_clu
                 f"Cannot compare {facts['name']}: it is from the cluster {origin}, but the live cluster is "
                 f"{cluster['id']}. Nothing was changed. Check the address and the store, or set allow_other_cluster."
             )
-        facts["warnings"] = snapshot.warnings
+        facts["warnings"] = [*snapshot.warnings, *snapshot.ignored]
 
     with job.open_sides(name, check) as (old, new):
         results = secrets_compare.compare(old, new, selection)

@@ -16,6 +16,7 @@ from pathlib import Path
 
 from ..base.errors import FileError, RecoveryError
 from ..base.untrusted import DataError, check_types
+from ..snapshot.compression import is_wrapped
 from ..vault.client import VaultClient
 from ..vault.consistency import avoid_standby_reads
 from ..vault.health import read_health
@@ -42,7 +43,10 @@ def has_mount_of(client: VaultClient, snapshot: Path) -> bool:
     uuids = [mount.get("uuid") or "" for mount in mounts]
     prefixes = [f"logical/{uuid}/".encode() for uuid in uuids if _UUID.fullmatch(uuid)]
     try:
-        with gzip.open(snapshot) as archive:
+        with (
+            snapshot.open("rb") as file,
+            gzip.open(gzip.GzipFile(fileobj=file) if is_wrapped(file) else file) as archive,
+        ):
             window = b""
             while chunk := archive.read(_CHUNK_SIZE):
                 window = window[-_OVERLAP:] + chunk

@@ -82,6 +82,7 @@ def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]
         )
     for rejection in snapshot.get("rejected") or []:
         yield f"Skipped snapshot {rejection['name']}: {rejection['problem']}"
+    yield from snapshot.get("ignored") or []
 
 
 def _describe_server(node: NodeState) -> str:

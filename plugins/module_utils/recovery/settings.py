@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from ..base.errors import RecoveryError
 from ..base.redaction import hide_url
 from ..net.addresses import has_credentials, normalize_address
+from ..snapshot.names import is_in_date_folder
 from ..vault.key_shares import describe_invalid, drop_repeated, find_key_shares
 from .risks import STOPPING_RISKS
 
@@ -100,7 +101,7 @@ class Settings:
     @property
     def from_store(self) -> bool:
         """Whether the snapshot is in a store. A path overrides the store, so one variables file works for both."""
-        return bool(self.store) and "/" not in self.snapshot
+        return bool(self.store) and ("/" not in self.snapshot or is_in_date_folder(self.snapshot))
 
     @property
     def stores(self) -> list[dict[str, Any]]:

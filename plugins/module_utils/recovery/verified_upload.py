@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import gzip
 import hashlib
 import io
 import os
@@ -15,20 +16,31 @@ from pathlib import Path
 from ..base.errors import CustodesError, FileError, SnapshotMismatchError
 from ..base.files import explain
 from ..snapshot.archive import SnapshotInfo
+from ..snapshot.compression import GZIP_ERRORS, is_wrapped
 
 _BLOCK_SIZE = 1024 * 1024
+
+
+def _open(path: Path) -> io.FileIO:
+    # Not through base/: this only reads. Without O_NONBLOCK, a FIFO in place of the file would block the restore.
+    return io.FileIO(path, opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK))
 
 
 class VerifiedUpload(io.BufferedReader):
     """A snapshot file that returns only verified bytes, even if the file changes during the upload.
 
     Each block is checked before it is sent. A check at the end would be too late: the server restores an archive as
-    soon as the archive ends, even if the request is incomplete.
+    soon as the archive ends, even if the request is incomplete. Of a file that is compressed twice, this returns the
+    inner snapshot.
     """
 
     def __init__(self, path: Path, info: SnapshotInfo) -> None:
-        # Not through base/: this only reads. Without O_NONBLOCK, a FIFO in place of the file would block the restore.
-        super().__init__(io.FileIO(path, opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK)))
+        self._wrapped: tuple[gzip.GzipFile, io.FileIO] | None = None
+        super().__init__(_open(path))
+        if is_wrapped(self):
+            # The position of this file counts the inner bytes, so the decompression needs a file of its own.
+            outer = _open(path)
+            self._wrapped = gzip.GzipFile(fileobj=outer, mode="rb"), outer
         self._path, self._info = path, info
         self._digests: list[bytes] = []
         self._block_number, self._block = -1, b""
@@ -68,9 +80,22 @@ class VerifiedUpload(io.BufferedReader):
         self.seek(position)
         return b"".join(parts)
 
+    def close(self) -> None:
+        """Close the file."""
+        for file in self._wrapped or ():
+            file.close()
+        super().close()
+
     def _read_block(self, start: int) -> bytes:
+        size = min(_BLOCK_SIZE, len(self) - start)
+        if self._wrapped:
+            try:
+                self._wrapped[0].seek(start)
+                return self._wrapped[0].read(size)
+            except GZIP_ERRORS:
+                return b""  # The caller reports that the file has changed.
         self.seek(start)
-        return super().read(min(_BLOCK_SIZE, len(self) - start))
+        return super().read(size)
 
     def _make_error(self, outcome: str) -> SnapshotMismatchError:
         return SnapshotMismatchError(

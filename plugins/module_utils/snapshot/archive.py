@@ -26,6 +26,7 @@ from typing import Any, Callable
 
 from ..base.errors import SnapshotCorruptError
 from ..base.untrusted import MAX_TIME, load_json
+from .compression import GZIP_MAGIC, unwrap
 from .counts import EntryCounter
 from .passport import Passport
 
@@ -41,7 +42,6 @@ _MAX_START_SIZE = 64 * 1024
 _BLOCK = tarfile.BLOCKSIZE
 _ZEROS = bytes(_BLOCK)
 _END = "the end"
-_GZIP_MAGIC = b"\x1f\x8b"
 _SUM_LINE = re.compile(r"([0-9a-f]{64})  (.+)")
 _PAX_SIZE = re.compile(rb"([0-9]{1,4}) size=([0-9]{1,19})\n")
 
@@ -132,7 +132,7 @@ class SnapshotReader:
     def read_start(self, chunks: Iterable[bytes]) -> tuple[int, int]:
         """Read only as far as meta.json, and return ``written_at`` and the Raft index. Each is 0 if it is unknown."""
         # Small pieces keep damage further on from hiding the start.
-        pieces = (chunk[start : start + 64] for chunk in chunks for start in range(0, len(chunk), 64))
+        pieces = (chunk[start : start + 64] for chunk in unwrap(chunks) for start in range(0, len(chunk), 64))
         with suppress(SnapshotCorruptError):
             for piece in pieces:
                 self.feed(piece)
@@ -152,12 +152,10 @@ class SnapshotReader:
     def _feed(self, data: bytes) -> None:
         self._archive_hash.update(data)
         self._size += len(data)
-        if len(self._magic) < len(_GZIP_MAGIC):
-            self._magic += data[: len(_GZIP_MAGIC) - len(self._magic)]
-            if not _GZIP_MAGIC.startswith(self._magic):
-                raise SnapshotCorruptError(
-                    f"it is not a gzip file: it starts with {self._magic!r}, not {_GZIP_MAGIC!r}"
-                )
+        if len(self._magic) < len(GZIP_MAGIC):
+            self._magic += data[: len(GZIP_MAGIC) - len(self._magic)]
+            if not GZIP_MAGIC.startswith(self._magic):
+                raise SnapshotCorruptError(f"it is not a gzip file: it starts with {self._magic!r}, not {GZIP_MAGIC!r}")
         # zlib copies its unused input on every call, so large chunks would be slow.
         for start in range(0, len(data), READ_SIZE):
             self._inflate(data[start : start + READ_SIZE])
@@ -373,7 +371,7 @@ def parse_sums(data: bytes) -> dict[str, str]:
 
 
 def verify_file(path: str | os.PathLike[str]) -> SnapshotInfo:
-    """Verify a snapshot file and return its metadata.
+    """Verify a snapshot file and return its metadata. If it is compressed twice, describe the inner snapshot.
 
     Raises:
         SnapshotCorruptError: it is not a valid snapshot. The message includes the path.
@@ -388,7 +386,7 @@ def verify_file(path: str | os.PathLike[str]) -> SnapshotInfo:
         with open(os.open(file_path, os.O_RDONLY | os.O_NONBLOCK), "rb", buffering=0) as file:
             if not stat.S_ISREG(os.fstat(file.fileno()).st_mode):
                 raise OSError(errno.EINVAL, "Not a regular file", str(path))
-            while data := file.read(READ_SIZE):
+            for data in unwrap(iter(lambda: file.read(READ_SIZE), b"")):
                 reader.feed(data)
         return reader.finish()
     except SnapshotCorruptError as exc:

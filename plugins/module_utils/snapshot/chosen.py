@@ -37,6 +37,7 @@ class ChosenSnapshot(TypedDict, total=False):
     restore_test: RestoreTest | None
     store_clock_offset: int | None
     rejected: list[dict[str, str]]
+    ignored: list[str]
     unreachable_stores: list[dict[str, str]]
     size: int
     state_size: int

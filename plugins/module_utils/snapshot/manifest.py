@@ -301,9 +301,14 @@ _FIELDS: Mapping[str, tuple[Callable[[object], bool], str]] = {
 }
 
 
+def is_manifest(content: Manifest) -> bool:
+    """Return False for the metadata that another tool has written to ``<name>.json``."""
+    return not content or not {"format", "sha256", "index", "taken_at", "flagged", "age"}.isdisjoint(content)
+
+
 def check_manifest(snapshot: Path, info: SnapshotInfo, manifest: Manifest | None) -> None:
     """Raise SnapshotMismatchError if the manifest belongs to another snapshot."""
-    if manifest is not None and manifest.get("sha256") != info.sha256:
+    if manifest is not None and is_manifest(manifest) and manifest.get("sha256") != info.sha256:
         raise SnapshotMismatchError(
             f"{snapshot} is a valid snapshot, but {manifest_path(snapshot).name} describes a different snapshot "
             f"(sha256 {info.sha256}, index {info.index}; expected {manifest.get('sha256')}, index "

@@ -123,9 +123,9 @@ class AzureStore(SdkStore):
         # The SDK requests all parts with the ETag of the first one.
         yield self._container.download_blob(key, decompress=False).chunks()
 
-    def list_items(self, prefix: str) -> Iterator[tuple[str, int]]:
-        blobs = self._container.walk_blobs(prefix or None, delimiter="/")
-        return ((blob.name, int(blob.size)) for blob in blobs if not blob.name.endswith("/"))
+    def list_items(self, prefix: str, recursive: bool) -> Iterator[tuple[str, int]]:
+        blobs = self._container.list_blobs(prefix) if recursive else self._container.walk_blobs(prefix or None)
+        return ((blob.name, 0 if blob.name.endswith("/") else int(blob.size)) for blob in blobs)
 
     def describe(self, key: str) -> Properties:
         blob = self._container.get_blob_client(key).get_blob_properties()

@@ -9,13 +9,13 @@ import re
 import unicodedata
 from collections.abc import Container, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, Protocol
 
 from ..base.errors import StoreError
 from ..snapshot.manifest import Manifest
-from ..snapshot.names import SUFFIX, taken_at
+from ..snapshot.names import SUFFIX, is_snapshot_name, taken_at
 
 MANIFEST_SUFFIX = ".json"
 LOCK = "recovery-lock-{}" + SUFFIX
@@ -36,7 +36,7 @@ class StoredSnapshot:
     """A snapshot in a listing.
 
     Attributes:
-        name: ``<cluster>-<YYYYmmddTHHMMSSZ>.snap``, without directory or prefix.
+        name: ``<cluster>-<YYYYmmddTHHMMSSZ>.snap``, or the name from another tool, relative to the store.
         taken_at: Time in UTC, or `names.UNKNOWN_TIME`. A store knows only the time in the name. `catalog` replaces it
             with the time in the manifest or the archive. A modification time never counts, because a copy changes it.
         size: Size of the archive in bytes.
@@ -52,6 +52,31 @@ class StoredSnapshot:
     has_manifest: bool
     has_restore_test: bool = False
     index: int = 0
+
+
+@dataclass
+class Listing:
+    """The files in a store and in its date folders. All names are relative to the store.
+
+    Attributes:
+        sizes: size of each file in bytes.
+        folders: folders that were not searched, with a slash at the end.
+        links: entries that are neither a regular file nor a folder.
+        problems: errors for the date folders that could not be listed.
+    """
+
+    sizes: dict[str, int] = field(default_factory=dict)
+    folders: list[str] = field(default_factory=list)
+    links: list[str] = field(default_factory=list)
+    problems: list[str] = field(default_factory=list)
+
+    def get_snapshots(self, requested: str | None = None) -> list[StoredSnapshot]:
+        """Return the snapshots of all tools. The file with the requested name counts, whatever its extension."""
+        return [
+            describe_object(name, size, *has_neighbors(name, self.sizes))
+            for name, size in self.sizes.items()
+            if (is_snapshot_name(name) or name == requested) and is_readable_name(name)
+        ]
 
 
 class Writer(Protocol):
@@ -77,7 +102,10 @@ class Store(Protocol):
         """
 
     def list_snapshots(self) -> list[StoredSnapshot]:
-        """Return all complete snapshots, newest first."""
+        """Return the snapshots with a name that a backup may write and delete, newest first."""
+
+    def list_files(self) -> Listing:
+        """Return all files, including those in date folders."""
 
     def look_up(self, name: str) -> StoredSnapshot:
         """Return one snapshot without listing the store. Raise StoreError if the snapshot does not exist."""
@@ -119,12 +147,21 @@ def get_restore_test_name(name: str) -> str:
 
 
 def is_valid_name(name: str) -> bool:
-    """Return True if this is a valid name for a snapshot."""
+    """Return True if a snapshot with this name may be written or deleted."""
+    return name.endswith(SUFFIX) and _is_safe(name)
+
+
+def is_readable_name(name: str) -> bool:
+    """Return True if a file with this name may be read. It can have any extension, and can be in a folder."""
+    return all(map(_is_safe, name.split("/")))
+
+
+def _is_safe(name: str) -> bool:
     # Ansible expands $NAME in every path, and an operator may paste a name into a shell or into a variable.
     # File managers add a number such as (1). zsh can run other text in parentheses as a command.
     characters = set(re.sub(r"\([0-9]+\)", "", name))
     return (
-        name.endswith(SUFFIX)
+        bool(name)
         and not name.startswith(".")
         # In an unquoted name, this would be a command-line option.
         and not re.search(" -[^ ]", name)
@@ -138,9 +175,9 @@ def find_ignored_names(names: Iterable[str]) -> list[str]:
     return [name for name in names if name.endswith(SUFFIX) and "/" not in name and not is_valid_name(name)]
 
 
-def check_name(name: str) -> None:
+def check_name(name: str, *, reading: bool = False) -> None:
     """Raise StoreError if the name of a snapshot is invalid, points outside the store, or is hidden."""
-    if not is_valid_name(name):
+    if not (is_readable_name(name) if reading else is_valid_name(name)):
         raise StoreError(
             f"{name!r} is not a valid snapshot name. It must end in {SUFFIX}, and may contain only letters, digits, "
             f"spaces, numbers in parentheses and the characters {_NAME_PUNCTUATION.strip()}. It must not start with a "

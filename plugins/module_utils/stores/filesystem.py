@@ -21,14 +21,14 @@ from ..base.errors import InvalidResponseError, RefusedError, StoreError
 from ..base.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
 from ..base.paths import make_directory, remove_file
 from ..snapshot.manifest import Manifest, read_manifest
-from ..snapshot.names import taken_at
+from ..snapshot.names import is_date_folder, taken_at
 from .base import (
     LOCK,
     MANIFEST_SUFFIX,
+    Listing,
     StoredSnapshot,
     check_name,
     find_ignored_names,
-    has_neighbors,
     is_valid_name,
     make_exists_error,
     sort_newest_first,
@@ -86,46 +86,57 @@ class FilesystemStore:
             yield _FileWriter(file, path)
 
     def list_snapshots(self) -> list[StoredSnapshot]:
-        try:
-            with os.scandir(self._directory) as entries:
-                files = {
-                    entry.name: entry for entry in islice(entries, MAX_ENTRIES) if entry.is_file(follow_symlinks=False)
-                }
-                if next(entries, None):
+        entries = self._list(date_folders=False).get_snapshots()
+        return sort_newest_first(entry for entry in entries if is_valid_name(entry.name))
+
+    def list_files(self) -> Listing:
+        return self._list(date_folders=True)
+
+    def _list(self, *, date_folders: bool) -> Listing:
+        listing, pending, room = Listing(), [""], MAX_ENTRIES
+        while pending:
+            folder = pending.pop()
+            try:
+                with os.scandir(self._directory / folder) as scan:
+                    entries = list(islice(scan, room + 1))
+                if (room := room - len(entries)) < 0:
                     raise InvalidResponseError(
                         f"Cannot list {self._directory}: it has more than {MAX_ENTRIES} entries. Move the files "
                         "that are not snapshots to another directory, or request a snapshot by name."
                     )
-            self.ignored_names = find_ignored_names(files)
-            snapshots = []
-            for name, entry in files.items():
-                if is_valid_name(name):
-                    # Retention may delete a snapshot after the scan.
-                    with suppress(FileNotFoundError):
-                        status = entry.stat(follow_symlinks=False)
-                        neighbors = has_neighbors(name, files)
-                        snapshots.append(StoredSnapshot(name, taken_at(name), status.st_size, *neighbors))
-        except FileNotFoundError:
-            self._check_parent()
-            return []
-        except OSError as error:
-            raise self._unreadable(error) from error
-        return sort_newest_first(snapshots)
+                for entry in entries:
+                    name = folder + entry.name
+                    if entry.is_dir(follow_symlinks=False):
+                        (pending if date_folders and is_date_folder(name) else listing.folders).append(f"{name}/")
+                    elif not entry.is_file(follow_symlinks=False):
+                        listing.links.append(name)
+                    else:
+                        # Retention may delete a snapshot after the scan.
+                        with suppress(FileNotFoundError):
+                            listing.sizes[name] = entry.stat(follow_symlinks=False).st_size
+            except FileNotFoundError:
+                self._check_parent()
+            except OSError as error:
+                if not folder:
+                    raise self._unreadable(error) from error
+                listing.problems.append(f"Cannot read {self._directory / folder}: {explain(error)}.")
+        self.ignored_names = find_ignored_names(listing.sizes)
+        return listing
 
     def look_up(self, name: str) -> StoredSnapshot:
-        path = self._path(name)
+        path = self._path(name, reading=True)
         try:
             status = path.lstat()
         except OSError as error:
             raise StoreError(f"Cannot read {path}: {explain(error)}.") from error
         if not stat.S_ISREG(status.st_mode):
             raise StoreError(f"Cannot read {path}: it is not a regular file.")
-        has_manifest = os.path.lexists(self._path(name, MANIFEST_SUFFIX))
+        has_manifest = os.path.lexists(self._path(name, MANIFEST_SUFFIX, reading=True))
         return StoredSnapshot(name, taken_at(name), status.st_size, has_manifest)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
-        path = self._path(name)
+        path = self._path(name, reading=True)
         try:
             # Check only the file, not its directories: a recovery must be able to read a mounted store with any owner.
             file = open(path, "rb", opener=_open_regular)  # noqa: SIM115 - closed below
@@ -151,7 +162,7 @@ class FilesystemStore:
         write_json(self._path(name, MANIFEST_SUFFIX), manifest)
 
     def read_manifest(self, name: str) -> Manifest | None:
-        return read_manifest(self._path(name))
+        return read_manifest(self._path(name, reading=True))
 
     def list_locks(self) -> list[str]:
         try:
@@ -198,8 +209,8 @@ class FilesystemStore:
             )
         return messages
 
-    def _path(self, name: str, suffix: str = "") -> Path:
-        check_name(name)
+    def _path(self, name: str, suffix: str = "", *, reading: bool = False) -> Path:
+        check_name(name, reading=reading)
         return self._directory / (name + suffix)
 
     def _chunks(self, file: IO[bytes]) -> Iterator[bytes]:

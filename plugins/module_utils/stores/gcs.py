@@ -138,9 +138,10 @@ class GcsStore(SdkStore):
 
         yield map(read, range(0, loaded.size, self.part_size))
 
-    def list_items(self, prefix: str) -> Iterator[tuple[str, int]]:
-        blobs = self._bucket.list_blobs(prefix=prefix, delimiter="/", **self._get_limits())
-        return ((blob.name, int(blob.size)) for blob in blobs)
+    def list_items(self, prefix: str, recursive: bool) -> Iterator[tuple[str, int]]:
+        blobs = self._bucket.list_blobs(prefix=prefix, delimiter=None if recursive else "/", **self._get_limits())
+        yield from ((blob.name, int(blob.size)) for blob in blobs)
+        yield from ((folder, 0) for folder in blobs.prefixes)
 
     def describe(self, key: str) -> Properties:
         blob = self._load(key)

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import os
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager
@@ -15,15 +16,15 @@ from typing import Any, Optional
 from ..base.errors import StoreError
 from ..net.deadline import finish_in_time
 from ..snapshot.manifest import MAX_LENGTH, Manifest, parse_manifest
+from ..snapshot.names import is_date_folder
 from .base import (
     LOCK,
     MANIFEST_SUFFIX,
+    Listing,
     StoredSnapshot,
     Writer,
     check_name,
-    describe_object,
     find_ignored_names,
-    has_neighbors,
     is_valid_name,
     make_exists_error,
     sort_newest_first,
@@ -57,8 +58,11 @@ class ObjectStore(ABC):
         """Stream the content of an object."""
 
     @abstractmethod
-    def list_sizes(self, prefix: str, action: str) -> dict[str, int]:
-        """Return the size in bytes for each key with the prefix. Raise StoreError for a listing without an end."""
+    def list_sizes(self, prefix: str, action: str, *, recursive: bool = False) -> dict[str, int]:
+        """Return the size in bytes for each key with the prefix. Raise StoreError for a listing without an end.
+
+        Unless `recursive` is set, a folder is one key with a slash at its end.
+        """
 
     @abstractmethod
     def remove(self, key: str) -> None:
@@ -94,17 +98,40 @@ class ObjectStore(ABC):
 
         action = f"read {name}"
         # pylint: disable-next=contextmanager-generator-missing-cleanup
-        with self._enter(self.download(self._key(name)), action) as chunks:
+        with self._enter(self.download(self._key(name, reading=True)), action) as chunks:
             yield read()
 
     def list_snapshots(self) -> list[StoredSnapshot]:
+        entries = Listing(self._list_top()).get_snapshots()
+        return sort_newest_first(entry for entry in entries if is_valid_name(entry.name))
+
+    def list_files(self) -> Listing:
+        listing, sizes = Listing(), self._list_top()
+        dated = [name for name in sizes if name.endswith("/") and is_date_folder(name[:-1])]
+        # The date folders with the same first digit share one listing, so years of daily folders need few requests.
+        for digit in sorted({name[0] for name in dated}):
+            start = os.path.commonprefix([name for name in dated if name[0] == digit])  # noqa: RUF071 - not paths
+            try:
+                found = self.list_sizes(self.prefix + start, f"list the date folders {start}*", recursive=True)
+            except StoreError as error:
+                listing.problems.append(str(error))
+            else:
+                sizes.update({self._name(key): size for key, size in found.items()})
+        skipped = set()
+        for name, size in sizes.items():
+            *parents, file = name.split("/")
+            folders = ("/".join(parents[: depth + 1]) for depth in range(len(parents)))
+            if (other := next((folder for folder in folders if not is_date_folder(folder)), None)) is not None:
+                skipped.add(f"{other}/")
+            elif file:
+                listing.sizes[name] = size
+        listing.folders = sorted(skipped)
+        return listing
+
+    def _list_top(self) -> dict[str, int]:
         sizes = {self._name(key): size for key, size in self.list_sizes(self.prefix, "list the snapshots").items()}
         self.ignored_names = find_ignored_names(sizes)
-        return sort_newest_first(
-            describe_object(name, size, *has_neighbors(name, sizes))
-            for name, size in sizes.items()
-            if is_valid_name(name)
-        )
+        return sizes
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         key = self._key(name) + MANIFEST_SUFFIX
@@ -123,7 +150,7 @@ class ObjectStore(ABC):
 
         try:
             with self.explain(f"read {name}{MANIFEST_SUFFIX}"):
-                download = self.download(self._key(name) + MANIFEST_SUFFIX)
+                download = self.download(self._key(name, reading=True) + MANIFEST_SUFFIX)
                 # The size limit does not end a response with endless chunk trailers, and they count as progress.
                 content = finish_in_time(read, self.timeout)
         except StoreError as error:
@@ -156,8 +183,8 @@ class ObjectStore(ABC):
             with self.explain(action):
                 stack.close()
 
-    def _key(self, name: str) -> str:
-        check_name(name)
+    def _key(self, name: str, *, reading: bool = False) -> str:
+        check_name(name, reading=reading)
         return self.prefix + name
 
     def _name(self, key: str) -> str:

@@ -100,16 +100,18 @@ class S3Store(ObjectStore):
         body = self._bucket.send("get_object", f"read {name}", Key=key)["Body"]
         return stream()
 
-    def list_sizes(self, prefix: str, action: str) -> dict[str, int]:
+    def list_sizes(self, prefix: str, action: str, *, recursive: bool = False) -> dict[str, int]:
         sizes = {}
-        delimiter = {"Delimiter": "/"} if prefix == self.prefix else {}
+        delimiter = {"Delimiter": "/"} if prefix == self.prefix and not recursive else {}
         for page in self._bucket.list_pages("list_objects_v2", action, Prefix=prefix, **delimiter):
             self.clock_offset = seconds_until(page.get("ResponseMetadata", {}).get("HTTPHeaders", {}).get("date"))
             for entry in page.get("Contents", ()):
                 if not (key := entry["Key"]).startswith(self.prefix):
                     reason = f"the key {key!r:.100} does not begin with the prefix"
                     raise self._bucket.invalid_response(action, "list_objects_v2", reason)
-                sizes[key] = entry["Size"] if key.endswith(SUFFIX) else 0
+                sizes[key] = entry["Size"] if key.endswith(SUFFIX) else entry.get("Size", 0)
+            folders = (entry.get("Prefix", "") for entry in page.get("CommonPrefixes", ()))
+            sizes.update({folder: 0 for folder in folders if folder.startswith(prefix) and folder.endswith("/")})
         return sizes
 
     def remove(self, key: str) -> None:
@@ -120,7 +122,7 @@ class S3Store(ObjectStore):
         return isinstance(error, S3Error) and error.code == "NoSuchKey"
 
     def look_up(self, name: str) -> StoredSnapshot:
-        key = self._key(name)
+        key = self._key(name, reading=True)
         try:
             head = self._bucket.send("head_object", f"read {name}", Key=key)
         except S3Error as error:

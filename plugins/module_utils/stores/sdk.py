@@ -47,8 +47,8 @@ class SdkStore(ObjectStore):
         self.retries, self.part_size = options.get("retries", RETRIES), options.get("part_size_mib", 8) * 2**20
 
     @abstractmethod
-    def list_items(self, prefix: str) -> Iterator[tuple[str, int]]:
-        """Yield the key and the size of the objects with the prefix, without those in a subdirectory."""
+    def list_items(self, prefix: str, recursive: bool) -> Iterator[tuple[str, int]]:
+        """Yield the key and the size of the objects with the prefix. See `list_sizes`."""
 
     @abstractmethod
     def describe(self, key: str) -> Properties:
@@ -96,10 +96,12 @@ class SdkStore(ObjectStore):
     def is_missing(self, error: StoreError) -> bool:
         return getattr(error, "status", None) == 404
 
-    def list_sizes(self, prefix: str, action: str) -> dict[str, int]:
+    def list_sizes(self, prefix: str, action: str, *, recursive: bool = False) -> dict[str, int]:
         with self.explain(action):
             # A service can send pages without end.
-            items = finish_in_time(lambda: list(islice(self.list_items(prefix), MAX_ENTRIES + 1)), LISTING_SECONDS)
+            items = finish_in_time(
+                lambda: list(islice(self.list_items(prefix, recursive), MAX_ENTRIES + 1)), LISTING_SECONDS
+            )
             if len(items) > MAX_ENTRIES or not all(key.startswith(prefix) for key, _size in items):
                 raise InvalidResponseError(
                     f"Cannot {action} in {self.label}: the listing has more than {MAX_ENTRIES} objects, or objects "
@@ -109,7 +111,7 @@ class SdkStore(ObjectStore):
 
     def look_up(self, name: str) -> StoredSnapshot:
         with self.explain(f"read {name}"):
-            size = self.describe(self._key(name)).size
+            size = self.describe(self._key(name, reading=True)).size
         return describe_object(name, size, self.read_manifest(name) is not None)
 
     def checksum_matches(self, name: str, sha256: str) -> Optional[bool]:  # noqa: ARG002 - Store interface

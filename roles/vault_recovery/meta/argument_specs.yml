@@ -38,7 +38,8 @@ argument_specs:
         default: ""
       vault_recovery_snapshot:
         description:
-          - Path to a snapshot, or to a directory of C(*.snap) files, on the controller. A value with a slash is a path, unless it is a URL.
+          - Path to a snapshot, or to a directory of snapshots, on the controller. A value with a slash is a path, unless
+            it is a URL or a name in a date folder of the store, such as V(2026-12-01/node.snap).
           - The URL of a snapshot or a store, such as V(s3://BUCKET/PREFIX/NAME.snap), uses the credentials in O(vault_recovery_store).
           - If O(vault_recovery_store) is set, the value can be V(latest), V(previous), a snapshot name, or an ISO 8601
             timestamp. A timestamp selects the newest snapshot that was taken at or before it.

@@ -83,14 +83,13 @@ def test_lists_the_others_if_a_snapshot_is_deleted_meanwhile(
     names = [f"prod-2026112{day}T030000Z.snap" for day in range(3)]
     for name in names:
         put(store, name)
-    taken_at = filesystem.taken_at
 
-    def delete_others(name: str) -> datetime:
-        for other in {*names} - {name}:
-            (directory / other).unlink(missing_ok=True)
-        return taken_at(name)
+    def scan_and_delete(scan, _limit):
+        yield from scan
+        for name in names[1:]:
+            (directory / name).unlink()
 
-    monkeypatch.setattr(filesystem, "taken_at", delete_others)
+    monkeypatch.setattr(filesystem, "islice", scan_and_delete)
     assert len(store.list_snapshots()) == 1
 
 
