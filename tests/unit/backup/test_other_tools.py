@@ -16,6 +16,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_tools
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.diff import compare
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
@@ -179,3 +180,12 @@ def test_unwrapping_needs_little_memory():
     size, peak = sum(map(len, unwrap([data[:1], data[1:]]))), tracemalloc.get_traced_memory()[1]
     tracemalloc.stop()
     assert (size, peak < 2**22) == (2**25 + 2, True)
+
+
+def test_name_in_a_date_folder_selects_the_store_unless_the_controller_has_the_file(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PWD", str(tmp_path))
+    options = {"directory": "/x", "store": "s3://b-1/prod", "snapshot": "2026-11-23/node.snap"}
+    assert read_settings(options, {"groups": {}}).from_store
+    make_directory(tmp_path, {options["snapshot"]: b""})
+    assert not read_settings(options, {"groups": {}}).from_store
