@@ -233,8 +233,11 @@ def _read_entry(document: Mapping[str, Any], envelope: Mapping[str, Any]) -> Uni
     if kind == "request" and request.get("operation") == "read" and _is_plain_read(str(document)):
         return None
     request_id, time = get_text(request, "id"), parse_exact_time(document.get("time") or document.get("@timestamp"))
+    # Vault logs some requests that change nothing, such as path-help, without an ID.
+    if not request_id and request.get("operation") not in ("create", "update", "patch", "delete"):
+        return None
     if not request_id or time < 1:
-        return Unread.CUT if "operation" in request else None
+        return Unread.CUT
     response = get_object(document, "response")
     data = get_object(response, "data")
     status = data.get("http_status_code")

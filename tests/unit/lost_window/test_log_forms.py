@@ -127,6 +127,7 @@ OWN_FORMS = {
     "tar": as_tar(join(LINES[:3]).encode(), gzip.compress(join(LINES[3:]).encode())),
     "zip": as_zip(TEXT),
     "server log": join(x for line in LINES for x in (SERVER, "{", line, '{"@message":"x","operation":"y"}')),
+    "path-help": TEXT + compact({**ENTRIES[1], "request": {"operation": "help", "path": "kv/"}}),
     "syslog": join(f"<30>Nov 24 02:01:00 node vault[7]: @cee: {line}" for line in LINES),
     "prefix with braces": join(f'{{prod}} {{"a":1}} {line}' for line in LINES),
     "kubectl": join(f"[pod/vault-0/vault] {TIME} {line}" for line in LINES),
