@@ -84,8 +84,11 @@ def test_ca_file(save, authority, tmp_path):
     assert certificates.read_expiry_dates(data) == certificates.read_expiry_dates(pem.encode())
 
 
-def test_ca_file_in_der(authority, tmp_path):
-    (path := tmp_path / "ca.cer").write_bytes(der := ssl.PEM_cert_to_DER_cert(authority.ca_file.read_text()))
+@pytest.mark.parametrize("form", ["der", "cr", "indented"])
+def test_ca_file_that_openssl_cannot_read(authority, tmp_path, form):
+    pem, der = authority.ca_file.read_bytes(), ssl.PEM_cert_to_DER_cert(authority.ca_file.read_text())
+    forms = {"der": der, "cr": pem.replace(b"\n", b"\r"), "indented": b"  " + pem.replace(b"\n", b"\n  ")}
+    (path := tmp_path / "ca.cer").write_bytes(forms[form])
     assert trusted_by_each_client(path) == [[der]] * 2
     assert tls.prepare_ca_file(str(authority.ca_file)) == str(authority.ca_file)
 

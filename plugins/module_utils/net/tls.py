@@ -9,6 +9,7 @@ OpenSSL gets only the content of a CA file, because it would follow links and bl
 from __future__ import annotations
 
 import os
+import re
 import ssl
 from functools import cache
 from typing import IO
@@ -58,8 +59,8 @@ def prepare_ca_file(path: str | None) -> str | None:
         # The library reads a directory itself, and reports any other problem.
         return path
     pem = decode_certificates(data).encode()
-    blocks = pem.count(b"-----BEGIN ")
-    return path if (b"\n" + data).count(b"\n-----BEGIN ") >= blocks else _keep_copy(pem).name
+    readable = re.findall(rb"(?m)^-----BEGIN [^\r\n]*\r?$", data)
+    return path if len(readable) >= pem.count(b"-----BEGIN ") else _keep_copy(pem).name
 
 
 @cache
