@@ -86,7 +86,7 @@ def test_vault_ports() -> None:
         ("b", 8201),
     ]
     with pytest.raises(AnsibleFilterError, match="is not a valid address of a Vault node"):
-        vault_ports(["a:8200"])
+        vault_ports(["a"])
 
 
 def test_names_are_resolved_to_addresses() -> None:
