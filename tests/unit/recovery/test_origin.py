@@ -101,7 +101,7 @@ def test_reports_a_refused_connection() -> None:
     assert "refused" in response["problem"]
 
 
-@pytest.mark.parametrize("url", ["", "vault-1:8200", "https://", "https://h:port"])
+@pytest.mark.parametrize("url", ["", "vault-1", "https://", "https://h:port"])
 def test_invalid_address_is_unreachable(url: str) -> None:
     assert query_node(url, None, 1)["reachable"] is False
 

@@ -21,7 +21,7 @@ from unit.vault.fake import OTHER, URL, FakeVault
     "url",
     [
         "",
-        "vault-1:8200",
+        "vault-1",
         "//vault-1:8200",
         "https://",
         "https://:8200",
