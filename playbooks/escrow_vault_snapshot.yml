@@ -52,9 +52,8 @@
       when: __vault_escrow_snapshot.rejected | length > 0
 
     - name: Ask for the recovery key shares
-      ansible.builtin.pause:
-        prompt: Recovery key shares of the source cluster, separated by spaces (input is hidden)
-        echo: false
+      custodes.security_dr.secret_prompt:
+        prompt: Enter the recovery key shares of the source cluster, separated by spaces, or paste the output of operator init
       no_log: true
       register: __vault_escrow_prompt
       when:

@@ -42,9 +42,8 @@
       when: vault_recovery_store | default({}) | length == 0
 
     - name: Prompt for the private age key
-      ansible.builtin.pause:
-        prompt: Enter the private age key that decrypts the configuration (only the line AGE-SECRET-KEY-1...)
-        echo: false
+      custodes.security_dr.secret_prompt:
+        prompt: Enter the private age key that decrypts the configuration, or paste its file
       no_log: true
       register: __rebuild_prompt
       when: __rebuild_given | length == 0

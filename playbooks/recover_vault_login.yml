@@ -40,9 +40,8 @@
       when: vault_login_url is undefined or (vault_login_role is defined) == (vault_login_policies is defined)
 
     - name: Prompt for the key shares
-      ansible.builtin.pause:
-        prompt: Enter the key shares that were valid when the snapshot was taken, on one line, separated by spaces
-        echo: false
+      custodes.security_dr.secret_prompt:
+        prompt: Enter the key shares that were valid when the snapshot was taken, separated by spaces, or paste the output of operator init
       no_log: true
       register: __vault_login_prompt
       when: not ansible_check_mode and vault_recovery_key_shares | default([]) | length == 0

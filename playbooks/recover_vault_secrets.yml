@@ -63,9 +63,8 @@
       when: ansible_play_hosts_all | length > 1
 
     - name: Ask for the key shares
-      ansible.builtin.pause:
-        prompt: Unseal or recovery key shares that were valid when the snapshot was taken, separated by spaces
-        echo: false
+      custodes.security_dr.secret_prompt:
+        prompt: Enter the key shares that were valid when the snapshot was taken, separated by spaces, or paste the output of operator init
       no_log: true
       register: __vault_secrets_shares
       when:

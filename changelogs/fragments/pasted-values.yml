@@ -8,6 +8,7 @@ minor_changes:
     line break is not part of a secret in a variable.
   - "``vault_recovery_nodes`` and a single canary can be set with ``-e NAME=VALUE``."
 bugfixes:
+  - The prompts for key shares and for an age key read all lines of a paste, so that no line reaches the shell.
   - The agent keeps the spaces at the start and at the end of a password.
   - A TLS server name with a trailing dot no longer fails the handshake with Go servers.
   - Relative paths on the controller use the real working directory if ``$PWD`` names another one.

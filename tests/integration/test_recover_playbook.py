@@ -4,7 +4,6 @@
 """Test the parts of playbooks/recover-vault.yml that depend on Ansible: prompts, connections and skipped tasks."""
 
 import json
-import os
 from dataclasses import replace
 
 import pytest
@@ -12,6 +11,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores import
 from integration.test_store_contract import IDENTITY, RECIPIENTS, put
 from lab.playbook import ROOT, Run, ansible_playbook, make_origin
 from lab.processes import free_port, spawn, wait_for
+from lab.terminal import Terminal
 
 
 @pytest.fixture(scope="module")
@@ -81,10 +81,8 @@ def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
         vault_recovery_key_shares=[],
     )
     (variables := tmp_path / "variables.json").write_text(json.dumps(playbook.variables))
-    keyboard, terminal = os.openpty()
-    request.addfinalizer(lambda: [os.close(keyboard), os.close(terminal)])
-    # The first terminal that a new session opens becomes its controlling terminal.
-    command = ["sh", "-c", f'exec "$@" <>{os.ttyname(terminal)}', "sh", *ansible_playbook(), "-vvv"]
+    request.addfinalizer((terminal := Terminal()).close)
+    command = terminal.attach([*ansible_playbook(), "-vvv"])
     command += ["-i", str(origin.inventory), "-e", f"@{variables}", playbook.name]
     with (log_file := tmp_path / "output").open("wb") as log:
         process = spawn(command, log, env={**playbook.environment, "TERM": "xterm", "PYTHONUNBUFFERED": "1"}, cwd=ROOT)
@@ -92,19 +90,11 @@ def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
     request.addfinalizer(lambda: process.poll() is None and run.kill_all())
 
     def answer(prompt, text):
-        def is_answered():
-            _before, is_asked, after = run.output.partition(prompt)
-            if "TASK [" in after or "PLAY RECAP" in run.output:
-                return True
-            if is_asked:
-                # Ansible discards the input that arrives just after the prompt.
-                os.write(keyboard, f"{text}\r".encode())
-            return False
+        wait_for(prompt, lambda: prompt in run.output and terminal.is_read_by(process.pid), 120)
+        terminal.type(text)
 
-        wait_for(prompt, is_answered, 120)
-
-    answer("Enter the private age key", IDENTITY)
-    answer("Enter the key shares", " ".join(origin.keys))
+    answer("Enter the private age key", f"# created: 2026-12-01T02:00:00Z\r# public key: age1\r{IDENTITY}\r")
+    answer("Enter the key shares", "".join(f"Unseal Key {n}: {key}\r" for n, key in enumerate(origin.keys, 1)))
     finished = run.finish()
 
     assert finished.rc == 0, finished.output

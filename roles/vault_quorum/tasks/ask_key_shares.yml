@@ -1,8 +1,7 @@
 ---
 - name: Prompt for the key shares
-  ansible.builtin.pause:
-    prompt: Enter the key shares of this cluster on one line, separated by spaces. Press Enter only after the last key share
-    echo: false
+  custodes.security_dr.secret_prompt:
+    prompt: Enter the key shares of this cluster, separated by spaces, or paste the output of operator init
   no_log: true
   register: __vault_quorum_prompt
 

@@ -1,7 +1,6 @@
 ---
 - name: Prompt for the private age key
-  ansible.builtin.pause:
-    prompt: Enter the private age key that decrypts the snapshots (only the line AGE-SECRET-KEY-1...)
-    echo: false
+  custodes.security_dr.secret_prompt:
+    prompt: Enter the private age key that decrypts the snapshots, or paste its file
   no_log: true
   register: __vault_recovery_age_prompt

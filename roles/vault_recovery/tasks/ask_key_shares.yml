@@ -1,9 +1,8 @@
 ---
 - name: Prompt for the key shares of the source cluster
-  ansible.builtin.pause:
+  custodes.security_dr.secret_prompt:
     prompt: >-
-      Enter the key shares (unseal keys or recovery keys) of the cluster that the snapshot was taken from, on one line,
-      separated by spaces. Press Enter only after the last key share
-    echo: false
+      Enter the key shares (unseal keys or recovery keys) of the cluster that the snapshot was taken from,
+      separated by spaces, or paste the output of operator init
   no_log: true
   register: __vault_recovery_prompt
