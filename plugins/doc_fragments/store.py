@@ -115,6 +115,12 @@ options:
               - Number of daily snapshots to keep. The module keeps the newest valid snapshot of each day (UTC). Days
                 without a valid snapshot do not count.
             type: int
+          hourly:
+            description:
+              - Same as O(stores[].retention.daily), but for hours.
+              - If set, the module also keeps the newest snapshot that has had a restore test.
+            type: int
+            version_added: 1.1.0
           weekly:
             description:
               - Same as O(stores[].retention.daily), but for ISO weeks.
@@ -123,6 +129,11 @@ options:
             description:
               - Same as O(stores[].retention.daily), but for months.
             type: int
+          keep_before:
+            description:
+              - Time with a zone, such as V(2026-11-24T05:30:00Z). The module keeps every snapshot that is older.
+            type: str
+            version_added: 1.1.0
           keep_key_generations:
             description:
               - Whether to keep the newest snapshot of each key generation. A rekey or a change of the seal key

@@ -58,6 +58,13 @@ options:
       - Also accepts a duration, such as V(90s).
     type: raw
     default: 0.0
+  rpo:
+    description:
+      - Recovery point objective in seconds, or as a duration such as V(30m). It must be at least two minutes.
+      - The metrics contain it, so that the alert C(VaultSnapshotStale) follows it. The module warns if a snapshot at
+        half of this time keeps the leader busy for more than a tenth of the time.
+    type: raw
+    version_added: 1.1.0
   first_byte_timeout:
     description:
       - Seconds to wait for the first byte of the snapshot. The leader reads its whole database before it sends any
@@ -174,6 +181,7 @@ OPTIONS = {
     "metrics_file": {"type": "path"},
     "only_on_leader": {"type": "bool", "default": False},
     "min_interval": {"type": SECONDS, "default": 0.0},
+    "rpo": {"type": SECONDS},
     "first_byte_timeout": {"type": SECONDS, "default": 600.0},
     "max_key_loss_percent": {"type": "float", "default": 50.0, "no_log": False},
     "read_back_every": {"type": "int", "default": 7},

@@ -20,6 +20,7 @@ from typing import Any
 from ..base import textfile
 from ..base.errors import (
     BusyError,
+    ConfigError,
     CustodesError,
     FileError,
     NewerFormatError,
@@ -39,6 +40,7 @@ from . import metrics, take
 from .catalog import MAX_CLOCK_SKEW
 from .dependencies import read_dependencies
 from .download import Source
+from .schedule import describe_load, read_rpo
 from .settings import Settings
 from .state import State, load, save
 from .take import Upload
@@ -135,9 +137,10 @@ def run_job(
         report.fail(error)
         path = Settings.metrics_path(config)
         if path and not check:
-            _write_metrics(report, _load_previous_state(config), [], path, now(), str(config.get("name") or ""))
+            name = str(config.get("name") or "")
+            _write_metrics(report, _load_previous_state(config), [], path, now(), name, _read_valid_rpo(config))
         return report
-    run = _Run(settings, environ, started, report, client)
+    run = _Run(settings, environ, started, report, client, monotonic)
     if check:
         run.attempt(check=True)
         report.duration = round(monotonic() - start_time, 3)
@@ -172,12 +175,15 @@ class _Run:
         started: datetime,
         report: Report,
         client: Callable[[Connection], VaultClient],
+        monotonic: Callable[[], float],
     ) -> None:
         self.settings = settings
         self.environ = environ
         self.started = started
         self.report = report
         self.client = client
+        self.monotonic = monotonic
+        self.download_start = 0.0
         self.state = State()
         self.state_error: NewerFormatError | None = None
         self.healthy_manifest: Manifest | None = None
@@ -227,6 +233,7 @@ class _Run:
             if check:
                 self._set_result(None)
                 return
+            self.download_start = self.monotonic() if self.settings.rpo else 0.0
             snapshot = take.store_snapshot(
                 source,
                 self.uploads,
@@ -270,6 +277,10 @@ class _Run:
                 save(self.settings.state_directory, self.state)
 
     def _build_manifest(self, source: Source, name: str, info: SnapshotInfo, taken_at: datetime) -> Manifest:
+        if self.settings.rpo:
+            times = [entry.taken_at for entry in max((upload.entries for upload in self.uploads), key=len)]
+            warning = describe_load(self.monotonic() - self.download_start, self.settings.rpo, times)
+            self.report.warnings += [warning] if warning else []
         # Send these requests after the download, so that they cannot use up its token or its rate limit quota.
         origin = source.complete_origin()
         dependencies = read_dependencies(Survey(source.leader), info.passport, self.settings.recovery_role)
@@ -395,8 +406,15 @@ class _Run:
                 save(self.settings.state_directory, state)
         except FileError as error:
             report.warnings.append(str(error))
-        if self.settings.metrics_file:
-            _write_metrics(report, state, self.uploads, self.settings.metrics_file, ended, self.settings.name)
+        if path := self.settings.metrics_file:
+            _write_metrics(report, state, self.uploads, path, ended, self.settings.name, self.settings.rpo)
+
+
+def _read_valid_rpo(config: Mapping[str, Any]) -> float | None:
+    """Return the objective even if other options are invalid, because that is when snapshots become stale."""
+    with suppress(ConfigError):
+        return read_rpo(config.get("rpo"), "rpo")
+    return None
 
 
 def _load_previous_state(config: Mapping[str, Any]) -> State:
@@ -406,9 +424,11 @@ def _load_previous_state(config: Mapping[str, Any]) -> State:
     return State()
 
 
-def _write_metrics(report: Report, state: State, uploads: list[Upload], path: Path, ended: datetime, name: str) -> None:
+def _write_metrics(
+    report: Report, state: State, uploads: list[Upload], path: Path, ended: datetime, name: str, rpo: float | None
+) -> None:
     try:
-        textfile.write(path, metrics.describe_run(report.result, report.duration, state, uploads, ended, name))
+        textfile.write(path, metrics.describe_run(report.result, report.duration, state, uploads, ended, name, rpo))
     except FileError as error:
         report.warnings.append(f"Cannot write the metrics of this run: {error}")
 

@@ -19,6 +19,7 @@ _RUN_METRICS = {
     "last_success_timestamp_seconds": "Time of the last run that stored a verified snapshot in every required "
     "destination.",
     "last_run_timestamp_seconds": "End time of the last run, regardless of its result.",
+    "rpo_seconds": "Recovery point objective: the maximum acceptable age of the last snapshot.",
     "duration_seconds": "Duration of the last run.",
     "size_bytes": "Size of the last verified snapshot.",
     "index": "Raft index of the last verified snapshot.",
@@ -33,7 +34,7 @@ _DESTINATION_METRICS = {
 
 
 def describe_run(
-    result: str, duration: float, state: State, uploads: Sequence[Upload], ended: datetime, name: str
+    result: str, duration: float, state: State, uploads: Sequence[Upload], ended: datetime, name: str, rpo: float | None
 ) -> str:
     """Return the content of the metrics file after a run that took `duration` seconds. See `render`."""
     last_manifest = state.last_snapshot or {}
@@ -41,6 +42,7 @@ def describe_run(
     values = {
         "last_success_timestamp_seconds": state.last_success,
         "last_run_timestamp_seconds": ended.timestamp(),
+        "rpo_seconds": rpo,
         "duration_seconds": duration,
         "size_bytes": last_manifest.get("size"),
         "index": last_manifest.get("index"),

@@ -11,6 +11,7 @@ deleted and do not count, because a clock may be wrong.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
@@ -18,9 +19,11 @@ from typing import Any
 from ..base.durations import DAYS
 from ..base.errors import ConfigError
 from ..base.settings import read_duration
+from ..base.times import parse_datetime
 from ..stores.base import StoredSnapshot
 
 _PERIODS: Mapping[str, Callable[[datetime], object]] = {
+    "hourly": lambda timestamp: (timestamp.date(), timestamp.hour),
     "daily": lambda timestamp: timestamp.date(),
     "weekly": lambda timestamp: timestamp.isocalendar()[:2],
     "monthly": lambda timestamp: (timestamp.year, timestamp.month),
@@ -39,6 +42,8 @@ class Retention:
         weekly: same as `daily`, but for ISO weeks.
         monthly: same as `daily`, but for months.
         keep_key_generations: keep the newest valid snapshot of each key generation. `Upload.prune` applies this rule.
+        hourly: same as `daily`, but for hours. It also keeps the newest snapshot that has had a restore test.
+        keep_before: keep every snapshot that was taken before this time.
     """
 
     max_age_days: float
@@ -47,11 +52,13 @@ class Retention:
     weekly: int = 0
     monthly: int = 0
     keep_key_generations: bool = False
+    hourly: int = 0
+    keep_before: datetime | None = None
 
     def __post_init__(self) -> None:
         if self.keep_key_generations not in (True, False):
             raise ConfigError(f"retention: keep_key_generations is {self.keep_key_generations!r}, not true or false.")
-        for name, minimum in (("max_age_days", 0), ("min_count", 1), ("daily", 0), ("weekly", 0), ("monthly", 0)):
+        for name, minimum in (("max_age_days", 0), ("min_count", 1), *((name, 0) for name in _PERIODS)):
             value = getattr(self, name)
             valid_type = name == "max_age_days" or isinstance(value, int)
             if isinstance(value, bool) or not isinstance(value, (int, float)) or not valid_type or not value >= minimum:
@@ -71,11 +78,20 @@ class Retention:
             )
             raise ConfigError(
                 f"{problem}. Required options: max_age_days, min_count. "
-                "Optional: daily, weekly, monthly, keep_key_generations."
+                "Optional: hourly, daily, weekly, monthly, keep_key_generations, keep_before."
             )
         if isinstance(values["max_age_days"], str):
             values["max_age_days"] = read_duration(values["max_age_days"], "retention.max_age_days", DAYS)
+        if "keep_before" in values:
+            values["keep_before"] = _read_time(values["keep_before"])
         return cls(**values)
+
+
+def _read_time(value: object) -> datetime:
+    with suppress(ValueError):
+        if (time := parse_datetime(str(value))).tzinfo:
+            return time
+    raise ConfigError(f"retention: keep_before is {value!r}, not a time with a zone, such as 2026-11-24T05:30:00Z.")
 
 
 def select_for_deletion(
@@ -100,6 +116,12 @@ def select_for_deletion(
         (entry for entry in entries if entry.taken_at <= now), key=lambda entry: (entry.taken_at, entry.name)
     )
     expired = [entry for entry in past_entries if entry.taken_at < limit]
+    if rule.keep_before:
+        expired = [entry for entry in expired if entry.taken_at >= rule.keep_before]
+    if rule.hourly:
+        # The result of a test is deleted with its snapshot, and few of the frequent snapshots are tested.
+        tested = [entry for entry in past_entries if entry.has_restore_test][-1:]
+        expired = [entry for entry in expired if entry not in tested]
     if not expired:
         return []
     retained = _select_retained([entry for entry in reversed(past_entries) if entry.has_manifest], rule, is_good)
@@ -113,7 +135,7 @@ def select_for_deletion(
 def _select_retained(
     verified: list[StoredSnapshot], rule: Retention, is_good: Callable[[StoredSnapshot], bool]
 ) -> set[StoredSnapshot]:
-    """Return the snapshots that min_count, daily, weekly or monthly keeps. `verified` is sorted, newest first."""
+    """Return the snapshots that min_count or a period keeps. `verified` is sorted, newest first."""
     retained: set[StoredSnapshot] = set()
     covered_periods: dict[str, set[object]] = {name: set() for name in _PERIODS}
     count = 0

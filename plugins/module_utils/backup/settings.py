@@ -20,6 +20,7 @@ from ..vault.approle import check_role_path
 from ..vault.connection import Connection
 from ..vault.products import read_variable
 from .retention import Retention
+from .schedule import read_rpo
 
 _ENVIRONMENT_FALLBACKS = {
     "url": "ADDR",
@@ -45,6 +46,7 @@ _KNOWN_OPTIONS = {
     "accept_flagged",
     "seal_key_id",
     "recovery_role",
+    "rpo",
     *_NUMERIC_OPTIONS,
 }
 
@@ -85,6 +87,7 @@ class Settings:
         recovery_role: path of the AppRole used to log in during a recovery. The manifest records the age of its secret
             IDs.
         name: name of the cluster in the metrics, if this host backs up several clusters.
+        rpo: recovery point objective in seconds, or None.
     """
 
     vault: Mapping[str, Any]
@@ -101,6 +104,7 @@ class Settings:
     seal_key_id: str | None
     recovery_role: str | None
     name: str = ""
+    rpo: float | None = None
 
     @classmethod
     def from_config(cls, config: Mapping[str, Any], environ: Mapping[str, str]) -> Settings:
@@ -129,6 +133,7 @@ class Settings:
             only_on_leader=bool(config.get("only_on_leader")),
             accept_flagged=bool(config.get("accept_flagged")),
             name=str(config.get("name") or ""),
+            rpo=read_rpo(config.get("rpo"), "rpo"),
             seal_key_id=config.get("seal_key_id"),
             recovery_role=check_role_path(config["recovery_role"]) if config.get("recovery_role") else None,
             **{name: _read_number(config, name) for name in _NUMERIC_OPTIONS},

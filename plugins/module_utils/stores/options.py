@@ -87,10 +87,12 @@ BACKUP_OPTIONS: dict[str, dict[str, Any]] = {
         "options": {
             "max_age_days": {"type": DAYS, "required": True},
             "min_count": {"type": "int", "required": True},
+            "hourly": {"type": "int"},
             "daily": {"type": "int"},
             "weekly": {"type": "int"},
             "monthly": {"type": "int"},
             "keep_key_generations": {"type": "bool"},
+            "keep_before": {"type": "str"},
         },
     },
 }

@@ -18,7 +18,7 @@ __vault_quorum_options:
   generate_root_enabled: "{{ vault_recovery_generate_root_enabled | default(none) }}"
   canaries: "{{ vault_recovery_canaries | default(none) }}"
   dynamic_canaries: "{{ vault_recovery_dynamic_canaries | default(none) }}"
-  rpo: "{{ vault_recovery_rpo | default(none) }}"
+  rpo: "{{ vault_recovery_rpo | default(vault_rpo | default(none, true)) }}"
   wait_timeout: "{{ vault_recovery_wait_timeout | default(none) }}"
   metrics_file: "{{ vault_recovery_metrics_file | default(none) }}"
   force_unlock: "{{ vault_recovery_force_unlock | default(none) }}"

@@ -60,7 +60,7 @@ vault_recovery_dynamic_canaries: []
 # Recovery time objective and recovery point objective, in seconds. The default RPO matches the VaultSnapshotStale alert
 # threshold. The record shows whether the objectives were met. A missed objective does not fail the recovery.
 vault_recovery_rto: "{{ lookup('custodes.security_dr.renamed', 'vault_recovery_rto', default=900) }}"
-vault_recovery_rpo: 93600
+vault_recovery_rpo: "{{ vault_rpo | default(93600, true) }}"
 vault_recovery_wait_timeout: 120
 vault_recovery_redundancy_timeout: "{{ lookup('custodes.security_dr.renamed', 'vault_recovery_redundancy_timeout', default=120) }}"
 

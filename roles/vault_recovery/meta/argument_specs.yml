@@ -148,7 +148,7 @@ argument_specs:
       vault_recovery_rpo:
         description:
           - Recovery point objective in seconds. This is the maximum acceptable age of the snapshot when the recovery
-            starts. The default is 26 hours, the threshold of the C(VaultSnapshotStale) alert.
+            starts. The default is C(vault_rpo) or else 26 hours, like the threshold of the C(VaultSnapshotStale) alert.
           - The recovery record shows whether the objective was met. A missed objective does not fail the recovery.
           - Also accepts a duration, such as V(26h).
         type: raw

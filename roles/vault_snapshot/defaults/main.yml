@@ -1,4 +1,6 @@
 ---
+# The defaults from __vault_snapshot_plan follow vault_rpo, if it is set. README.md has their values without it.
+
 # To back up several clusters from one host, run the role once for each cluster, with its own name.
 vault_snapshot_name: ""
 # Connection and authentication settings for the agent. Accepts the same options as the Vault modules. If neither
@@ -9,11 +11,7 @@ vault_snapshot_vault:
 # Snapshot stores, in the same format as the `destinations` option of the vault_snapshot_backup module. Add a bucket,
 # because the default local directory is lost if the host is lost.
 vault_snapshot_destinations:
-  - type: filesystem
-    path: /var/backups/vault{{ '-' ~ vault_snapshot_name if vault_snapshot_name else '' }}
-    retention:
-      max_age_days: 30
-      min_count: 7
+  - "{{ {'type': 'filesystem', 'path': '/var/backups/vault' ~ __vault_snapshot_suffix} | combine(__vault_snapshot_nightly_retention) }}"
 # Secrets, keyed by name. To use a secret in an option above, append _credential to the option name, as in
 # secret_key_credential: NAME. Keep the secrets in Ansible Vault.
 vault_snapshot_credentials: {}
@@ -23,8 +21,8 @@ vault_snapshot_heartbeat: {}
 # The timer starts at the same time on every node of the cluster, and only the leader takes the snapshot.
 vault_snapshot_only_on_leader: true
 vault_snapshot_max_key_loss_percent: 50
-vault_snapshot_read_back_every: 7
-vault_snapshot_first_byte_timeout: 600
+vault_snapshot_read_back_every: "{{ __vault_snapshot_plan.read_back_every }}"
+vault_snapshot_first_byte_timeout: "{{ __vault_snapshot_plan.first_byte_timeout }}"
 # Seal key ID to record in the manifests. The agent cannot read this ID from Vault.
 vault_snapshot_seal_key_id: ""
 # AppRole used to log in during a recovery, such as auth/approle/role/recovery. The manifests record the age of its secret IDs.
@@ -42,11 +40,11 @@ vault_snapshot_bound_cidrs: []
 # Lifetime of a secret ID in seconds. The default is 0 (no expiry, with a warning), because only a run of this role can replace a secret ID.
 vault_snapshot_secret_id_ttl: 0
 
-vault_snapshot_on_calendar: "*-*-* 02:00:00"
+vault_snapshot_on_calendar: "{{ __vault_snapshot_plan.on_calendar }}"
 # Only used if vault_snapshot_only_on_leader is false.
-vault_snapshot_randomized_delay: 30m
+vault_snapshot_randomized_delay: "{{ __vault_snapshot_plan.randomized_delay }}"
 # Timeout for each run. systemd stops a run that takes longer and marks it as failed.
-vault_snapshot_timeout: 4h
+vault_snapshot_timeout: "{{ __vault_snapshot_plan.timeout }}"
 # I/O scheduling class of the backup: idle or best-effort.
 vault_snapshot_io_class: idle
 # Whether the role takes a snapshot after it changes the agent, to verify that the agent works.
@@ -67,9 +65,9 @@ vault_snapshot_kubernetes_manifest: ""
 # Container image for the CronJob. It must include Python and the packages in vault_snapshot_requirements.
 vault_snapshot_kubernetes_image: ""
 vault_snapshot_kubernetes_namespace: vault
-vault_snapshot_kubernetes_schedule: "0 2 * * *"
+vault_snapshot_kubernetes_schedule: "{{ __vault_snapshot_plan.kubernetes_schedule }}"
 # Timeout for each run in seconds.
-vault_snapshot_kubernetes_deadline: 14400
+vault_snapshot_kubernetes_deadline: "{{ __vault_snapshot_plan.kubernetes_deadline }}"
 # Kubernetes Secret that holds the credentials. Its keys are the names that the *_credential options refer to.
 vault_snapshot_kubernetes_secret: ""
 # ConfigMap with Vault's CA certificate as ca.pem, mounted at /etc/vault.d.

@@ -6,6 +6,13 @@ argument_specs:
       - Installs the snapshot agent, grants it access to Vault, and runs it with a systemd timer. The agent verifies
         each snapshot in every destination.
     options:
+      vault_rpo:
+        description:
+          - Recovery point objective, such as V(30m), and at least V(2m). If it is not set, the agent runs every night.
+          - Sets the schedule to half of this time or less, the threshold of C(VaultSnapshotStale), and the retention of destinations that have none.
+            Other variables win, and no installed retention or time limit gets shorter. See C(docs/reference/backup-rules.md).
+        type: raw
+        version_added: 1.1.0
       vault_snapshot_vault:
         description: >-
           Connection and authentication settings for the agent. Accepts the same options as the Vault modules. To pass a
@@ -50,7 +57,7 @@ argument_specs:
       vault_snapshot_read_back_every:
         description: >-
           Verifies each stored copy with a full download every N runs, where N is this value. If a store reports no
-          checksums, the agent downloads the copy in every run.
+          checksums, the agent downloads the copy in every run. With O(vault_rpo), the default is the number of runs in a day, and at least 7.
         type: int
         default: 7
       vault_snapshot_first_byte_timeout:
@@ -105,13 +112,13 @@ argument_specs:
         type: raw
         default: 0
       vault_snapshot_on_calendar:
-        description: Schedule, in systemd C(OnCalendar) format.
+        description: Schedule, in systemd C(OnCalendar) format. With O(vault_rpo), the default follows from it.
         type: str
         default: "*-*-* 02:00:00"
       vault_snapshot_randomized_delay:
         description: >-
           Maximum random delay. Sets the systemd option C(RandomizedDelaySec). Ignored if
-          O(vault_snapshot_only_on_leader) is V(true), because then all nodes must start at the same time.
+          O(vault_snapshot_only_on_leader) is V(true), because then all nodes must start at the same time. With O(vault_rpo), the default is V(0).
         type: str
         default: 30m
       vault_snapshot_timeout:
@@ -158,7 +165,7 @@ argument_specs:
         type: str
         default: vault
       vault_snapshot_kubernetes_schedule:
-        description: CronJob schedule, in cron format.
+        description: CronJob schedule, in cron format. With O(vault_rpo), the default follows from it.
         type: str
         default: "0 2 * * *"
       vault_snapshot_kubernetes_deadline:

@@ -27,6 +27,11 @@
       may be a secret. Nothing was written. Put a space after each colon, quote each value that has a comma, and omit the options that you do not need.
   when: "[vault_snapshot_vault, vault_snapshot_destinations, vault_snapshot_heartbeat] | to_json is search('\": null')"
 
+- name: Apply the recovery point objective to the CronJob
+  ansible.builtin.import_tasks: objective.yml
+  vars:
+    __vault_snapshot_deployed_files: ["{{ vault_snapshot_kubernetes_manifest | custodes.security_dr.controller_path }}"]
+
 - name: Create a temporary directory for the agent
   ansible.builtin.tempfile:
     state: directory

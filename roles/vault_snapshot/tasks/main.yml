@@ -2,6 +2,11 @@
 - name: Check the requirements
   ansible.builtin.import_tasks: preflight.yml
 
+- name: Apply the recovery point objective
+  ansible.builtin.import_tasks: objective.yml
+  vars:
+    __vault_snapshot_deployed_files: ["{{ __vault_snapshot_config_file }}", "/etc/systemd/system/{{ __vault_snapshot_unit }}.service"]
+
 - name: Install the agent
   ansible.builtin.import_tasks: install.yml
 

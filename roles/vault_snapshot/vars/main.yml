@@ -8,6 +8,13 @@ __vault_snapshot_unit: custodes-snapshot{{ __vault_snapshot_suffix }}
 __vault_snapshot_config_file: /etc/custodes/{{ 'snapshot' ~ __vault_snapshot_suffix ~ '/' if vault_snapshot_name else '' }}snapshot.json
 __vault_snapshot_credentials_directory: "{{ __vault_snapshot_config_file | dirname }}/credentials"
 __vault_snapshot_destinations: "{{ vault_snapshot_destinations | custodes.security_dr.stores('vault_snapshot_destinations') }}"
+__vault_snapshot_plan: "{{ vault_rpo | default(none) | custodes.security_dr.snapshot_plan([__vault_snapshot_deployed | default({})]) }}"
+__vault_snapshot_nightly_retention: "{{ {} if __vault_snapshot_plan.config else {'retention': {'max_age_days': 30, 'min_count': 7} } }}"
+__vault_snapshot_agents: >-
+  {{ ([inventory_hostname] + ansible_play_hosts) | map('extract', hostvars) | map(attribute='__vault_snapshot_deployed', default={}) | list }}
+__vault_snapshot_delay: "{{ 0 if vault_snapshot_only_on_leader | bool else vault_snapshot_randomized_delay }}"
+__vault_snapshot_store_plan: >-
+  {{ vault_rpo | default(none) | custodes.security_dr.snapshot_plan(__vault_snapshot_agents, __vault_snapshot_destinations, __vault_snapshot_delay) }}
 # The roles that share python.yml set this variable to their own stores.
 __vault_snapshot_stores: "{{ __vault_snapshot_other_stores | default(__vault_snapshot_destinations) }}"
 __vault_snapshot_needs_optional: >-
@@ -51,10 +58,11 @@ __vault_snapshot_metrics_file: >-
 # The user prometheus owns /var/lib/prometheus, and could replace a subdirectory with a link that systemd cannot resolve. The service would
 # then fail to start, so the unit names the directory that this user cannot replace.
 __vault_snapshot_writable_metrics_path: "{{ vault_snapshot_metrics_directory | regex_replace('^/var/lib/prometheus/.*', '/var/lib/prometheus') }}"
-__vault_snapshot_config:
+__vault_snapshot_config: "{{ __vault_snapshot_options | combine(__vault_snapshot_plan.config) }}"
+__vault_snapshot_options:
   name: "{{ vault_snapshot_name }}"
   vault: "{{ (__vault_snapshot_approle_options if __vault_snapshot_creates_approle else {}) | combine(vault_snapshot_vault) }}"
-  destinations: "{{ __vault_snapshot_destinations }}"
+  destinations: "{{ __vault_snapshot_store_plan.destinations }}"
   heartbeat: "{{ vault_snapshot_heartbeat }}"
   state_directory: "{{ vault_snapshot_state_directory }}"
   metrics_file: "{{ __vault_snapshot_metrics_file }}"

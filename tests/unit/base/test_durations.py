@@ -20,7 +20,7 @@ from unit.modules.test_empty_options import get_argument_spec
 from unit.planted_secrets import MODULES
 
 NOT_TIME_SPANS = (
-    r"\w*(bytes|port|percent|per_second|mib|keep|candidates|limit|every)|retries|attempts|min_count|daily|weekly|monthly|"
+    r"\w*(bytes|port|percent|per_second|mib|keep|candidates|limit|every)|retries|attempts|min_count|hourly|daily|weekly|monthly|"
     r"since|priority|[ug]id|parallel|key_(shares|threshold)|through|maximum|at_most|measured|spool_max|"
     r"network_namespaces|\w+_(open_files|nice)"
 )
