@@ -46,6 +46,7 @@ build_ignore:
   - Makefile
   - molecule
   - pyproject.toml
+  - recover-vault.yml
   - recovery.yml
   - tests
   - vault-*

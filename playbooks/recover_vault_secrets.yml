@@ -7,6 +7,7 @@
 #
 # vault_secrets_paths  Objects to compare and restore: a list, or one path. A final slash selects a directory, and * matches any text.
 # vault_secrets_vault  Connection and login options for the live cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
+# vault_ask_token  Set to true to prompt for the token, as a recovery kit does.
 # vault_secrets_store  Snapshot store, such as s3://BUCKET/prod. Defaults to vault_recovery_store.
 # vault_secrets_node  Options of the restored node, such as seal_options and restored_role_id. Without a login, the playbook asks for key shares.
 # vault_secrets_snapshot  latest, previous, a name or a time. Defaults to the newest snapshot before vault_secrets_since, or to latest.
@@ -42,9 +43,10 @@
     __vault_secrets_directory: >-
       {{ vault_secrets_directory | default('~/vault-secrets-recovery') | custodes.security_dr.controller_path if inventory_hostname == 'localhost'
       else vault_secrets_directory | default('~/vault-secrets-recovery') }}
+    __vault_secrets_live: "{{ vault_secrets_vault | default({}) | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}"
     __vault_secrets_options: >-
       {{ {'key_shares': __vault_secrets_shares.user_input | default('') | custodes.security_dr.key_shares('the answer')}
-      | combine(vault_secrets_vault | default({}), __vault_secrets_node) }}
+      | combine(__vault_secrets_live, __vault_secrets_node) }}
     __vault_secrets_confirmation: "{{ vault_secrets_confirm | default(__vault_secrets_prompt.user_input) | default('') | string }}"
     __vault_secrets_grants: >-
       {{ vault_secrets_confirm_grants | default(__vault_secrets_answers.results | default([]) | selectattr('user_input', 'defined')
@@ -61,6 +63,10 @@
       ansible.builtin.fail:
         msg: "Cannot compare: vault_secrets_host must be one host. Nothing was changed."
       when: ansible_play_hosts_all | length > 1
+
+    # The comparison reads policies, roles and KV version 1 values, which a kit's login must not read.
+    - name: Ask for a token
+      ansible.builtin.import_tasks: tasks/ask_token.yml
 
     - name: Ask for the key shares
       custodes.security_dr.secret_prompt:

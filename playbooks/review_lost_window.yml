@@ -7,6 +7,7 @@
 #
 # vault_lost_window_sources  Files and backends with the audit log, such as [{name: nodes, type: audit_file, url: /root/audit-logs}].
 # vault_lost_window_vault  Connection and login options for the restored cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
+# vault_ask_token  Set to true to prompt for a token before a repair, as a recovery kit does.
 # vault_lost_window_recovery  Record of the recovery, or its directory. Defaults to vault_recovery_directory, or to ./vault-recovery.
 # vault_lost_window_start, vault_lost_window_end  Times of the snapshot and of the recovery. With both, the playbook needs no record.
 # vault_lost_window_until  Repeat only the withdrawals before this time, because later ones may be an intruder's. Set "end" if there was no intruder.
@@ -40,7 +41,8 @@
     __vault_lost_window_confirmation: "{{ vault_lost_window_confirm | default(__vault_lost_window_prompt.user_input) | default('') | string }}"
     __vault_lost_window_page: "{{ __vault_lost_window_directory }}/lost-window.html"
   module_defaults:
-    group/custodes.security_dr.vault: "{{ vault_lost_window_vault | default({}) }}"
+    group/custodes.security_dr.vault: >-
+      {{ vault_lost_window_vault | default({}) | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
   tasks:
     - name: Fail if an option is unknown
       ansible.builtin.fail:
@@ -48,6 +50,11 @@
       vars:
         known: [protect, overlap, look_back_days, max_requests_per_second]
       when: __vault_lost_window_options | difference(known) | length > 0
+
+    # The review needs that token too, so that the repair does not revoke it.
+    - name: Ask for a token
+      ansible.builtin.import_tasks: tasks/ask_token.yml
+      when: vault_lost_window_until is defined and not ansible_check_mode
 
     - name: Show where to follow the progress
       ansible.builtin.debug:

@@ -1,11 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write the files that a recovery needs, from the configuration of the backup."""
+"""Write the variables of a recovery from the configuration of the backup. protection/kit.py writes a complete kit."""
 
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -85,16 +86,14 @@ def write_kit(directory: str, vault: Mapping[str, Any], destinations: object) ->
     """
     stores = parse_stores(destinations, "destinations")
     destination = next((candidate for candidate in stores if candidate["type"] != "filesystem"), stores[0])
-    store = {
-        name: value for name, value in destination.items() if value is not None and name not in _BACKUP_ONLY_OPTIONS
-    }
+    store = drop_backup_options(destination)
     certificates = {STORE_CA: store.pop("ca_cert", None), VAULT_CA: vault.get("ca_cert")}
-    lines = ["vault_recovery_store:", *(f"  {name}: {_format_yaml(value)}" for name, value in store.items())]
+    lines = ["vault_recovery_store:", *(f"  {name}: {format_yaml(value)}" for name, value in store.items())]
     for option, name in (("  ca_cert", STORE_CA), ("vault_recovery_ca_cert", VAULT_CA)):
         if certificates[name]:
-            lines.append(f"{option}: \"{{{{ '{name}' | custodes.security_dr.controller_path }}}}\"")
+            lines.append(f"{option}: {format_yaml(refer_to(name))}")
     if vault.get("tls_server_name"):
-        lines.append(f"vault_recovery_tls_server_name: {_format_yaml(vault['tls_server_name'])}")
+        lines.append(f"vault_recovery_tls_server_name: {format_yaml(vault['tls_server_name'])}")
     variables = VARIABLES.format(url=json.dumps(vault["url"]), source="\n".join(lines))
     try:
         files = {name: read_regular(path, MAX_BUNDLE_BYTES) for name, path in certificates.items() if path}
@@ -105,13 +104,34 @@ def write_kit(directory: str, vault: Mapping[str, Any], destinations: object) ->
         ) from error
     except OSError as error:
         raise FileError(f"Cannot write the recovery kit: {directory}: {explain(error)}.") from error
-    return list(_collect_warnings(store))
+    return list(collect_warnings(store, "in recovery.yml"))
 
 
-def _format_yaml(value: object) -> str:
-    """Return a value as YAML. Ansible must not evaluate braces in a password as a template."""
-    text = json.dumps(value)
-    return f"!unsafe {text}" if "{" in text else text
+class Template(str):
+    """Text that Ansible must evaluate, unlike any other text in a kit."""
+
+    __slots__ = ()
+
+
+def refer_to(name: str) -> Template:
+    """Return the path of a file in the kit, wherever the kit is."""
+    return Template(f"{{{{ '{name}' | custodes.security_dr.controller_path }}}}")
+
+
+def drop_backup_options(store: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options of a store that a recovery uses."""
+    return {name: value for name, value in store.items() if value is not None and name not in _BACKUP_ONLY_OPTIONS}
+
+
+def format_yaml(value: object) -> str:
+    """Return a value as one line of YAML. Ansible must not evaluate braces in a password as a template."""
+    if isinstance(value, Mapping):
+        return f"{{{', '.join(f'{format_yaml(str(key))}: {format_yaml(item)}' for key, item in value.items())}}}"
+    if isinstance(value, (list, tuple)):
+        return f"[{', '.join(map(format_yaml, value))}]"
+    # YAML has no surrogate pairs, and reads some other characters as line breaks.
+    text = re.sub("[^ -~]", lambda match: f"\\U{ord(match[0]):08x}", json.dumps(value, ensure_ascii=False))
+    return f"!unsafe {text}" if re.search("{|#jinja2:", text) and not isinstance(value, Template) else text
 
 
 def _create(directory: str, files: Mapping[str, bytes]) -> None:
@@ -122,13 +142,14 @@ def _create(directory: str, files: Mapping[str, bytes]) -> None:
                 file.write(content)
 
 
-def _collect_warnings(store: Mapping[str, Any]) -> Iterator[str]:
+def collect_warnings(store: Mapping[str, Any], place: str) -> Iterator[str]:
+    """Yield what the controller needs to read the store. `place` says where the credentials are."""
     if store["type"] == "filesystem":
         yield (
             f"The backup has no bucket. The controller needs a copy of {store['path']}, because that directory is lost "
             "if this host is lost."
         )
     elif store.keys() & {"session_token", "access_token"}:
-        yield "The bucket's session token will expire. Replace the credentials in recovery.yml with permanent ones."
+        yield f"The bucket's session token will expire. Replace the credentials {place} with permanent ones."
     elif not store.keys() & {"secret_key", "service_account_key", "account_key", "sas_token"}:
-        yield "The backup uses the role or profile of this host. The controller needs its own access to the bucket."
+        yield "The backup uses the role or profile of its host. The controller needs its own access to the bucket."

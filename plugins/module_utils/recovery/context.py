@@ -206,6 +206,7 @@ def hide_secrets(settings: Settings, message: str) -> str:
     """Return a message without the secrets of the settings, because a server can quote them."""
     nested = [options.get(name) for options in (settings.auth, *settings.stores) for name in _SECRET_OPTIONS]
     secrets = list_values([settings.shares, settings.target_key_shares, settings.target_token, nested])
+    secrets += list_values(settings.typed_token or "")
     secrets += list_values([*map(clean_secret, secrets)])
     masked = mask_values(_make_redactor(settings).text(message), [*secrets, *map(escape_message, secrets)])
     return escape_message(masked)

@@ -75,6 +75,7 @@ _STEPS: dict[Step, Callable[[Context], None]] = {
     Step.START_LOST: quorum.note_lost,
     Step.STOP_STRAY: quorum.refuse_stray,
     Step.PROMOTE: quorum.promote,
+    Step.PROMOTE_WITH_TOKEN: quorum.promote_with_token,
     Step.NOTE_ABSENT: quorum.note_absent,
     Step.READ_LOGS: end.note_logs,
     Step.FAIL: end.fail,
@@ -107,6 +108,7 @@ _ON_HOSTS: dict[Step, tuple[str, Callable[[Context], list[Operation]]]] = {
 _PROMPTS: dict[Step, Callable[[Settings], object]] = {
     Step.ASK_AGE_KEY: lambda settings: settings.typed_age_identity,
     Step.ASK_KEY_SHARES: lambda settings: settings.typed_key_shares,
+    Step.ASK_TOKEN: lambda settings: settings.typed_token,
 }
 
 

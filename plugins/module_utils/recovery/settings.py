@@ -48,7 +48,8 @@ class Settings:
         drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
         quorum: whether to recover the quorum. The other ``quorum_`` options are variables of the role vault_quorum.
         lock_id: ID of the locks on the nodes. By default, the journal has it.
-        typed_key_shares, typed_age_identity: the operator's answers to the prompts. None until the prompt.
+        ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
+        typed_key_shares, typed_age_identity, typed_token: the operator's answers to the prompts. None until the prompt.
     """
 
     directory: str
@@ -94,6 +95,8 @@ class Settings:
     quorum_data_path: str = ""
     quorum_wait_timeout: float = 120.0
     lock_id: str = ""
+    ask_token: bool = False
+    typed_token: str | None = None
     typed_key_shares: str | None = None
     typed_age_identity: str | None = None
     versions: dict[str, str] = field(default_factory=dict)

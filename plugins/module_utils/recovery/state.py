@@ -75,6 +75,8 @@ class Step(Enum):
     START_LOST = 5, "start_lost"
     STOP_STRAY = 5, "stop_stray"
     PROMOTE = 6, "promote"
+    ASK_TOKEN = 6, "ask_token"
+    PROMOTE_WITH_TOKEN = 6, "promote_with_token"
     NOTE_ABSENT = 6, "note_absent"
     # After a failure.
     READ_LOGS = 0, "read_logs"
@@ -199,6 +201,7 @@ class Run(TypedDict, total=False):
     half_initialized: bool
     asks_age_key: bool
     asks_key_shares: bool
+    asks_token: bool
     plan: RunPlan
     safety_key_generation: str | None
     root_accessor: str

@@ -129,6 +129,17 @@ METHODS: dict[str, tuple[tuple[str, ...], Callable[[VaultClient, Options], None]
 """Required options and login function of each auth method. `token` is not in this list, because it needs no login."""
 
 
+def with_token(options: Options, answer: Optional[str]) -> dict[str, Any]:
+    """Return the options with the operator's token as the login.
+
+    If the answer is empty, `find_token` looks for the token. If it is None, nobody was asked, and the login stays.
+    """
+    if answer is None:
+        return dict(options)
+    token = clean_secret(answer)
+    return {**options, "auth_method": "token", **({"token": token} if token else {})}
+
+
 def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str]:
     """Return the first token found in the token option, the token file, the environment or ~/.vault-token, else None.
 

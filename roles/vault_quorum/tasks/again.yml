@@ -2,6 +2,14 @@
 - name: Perform the request of the step
   ansible.builtin.import_tasks: on_hosts.yml
 
+- name: Prompt for a token to promote the non-voters
+  ansible.builtin.pause:
+    prompt: Enter a token with 'update' on sys/storage/raft/promote, or nothing to promote the nodes yourself later
+    echo: false
+  no_log: true
+  register: __vault_quorum_token
+  when: vault_quorum_result.request.task == 'ask_token'
+
 - name: Continue the step
   custodes.security_dr.vault_recovery_step:
     options: "{{ __vault_quorum_options }}"

@@ -27,6 +27,8 @@ __vault_quorum_options:
   redundancy_timeout: >-
     {{ vault_recovery_redundancy_timeout | default(lookup('custodes.security_dr.renamed', 'vault_recovery_redundancy_timeout', default=120)) }}
   typed_key_shares: "{{ __vault_quorum_prompt.user_input | default(none) }}"
+  ask_token: "{{ vault_ask_token | default(none) }}"
+  typed_token: "{{ __vault_quorum_token.user_input | default(none) }}"
   versions:
     ansible: "{{ ansible_version.full }}"
 

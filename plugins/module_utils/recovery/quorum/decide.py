@@ -59,6 +59,8 @@ def decide(state: State) -> Step | None:
         Step.READ_AGAIN: True,
         Step.ISSUE_CREDENTIALS: state.get("dynamic_canaries"),
         Step.PROMOTE: state.get("product") != "Vault",
+        Step.ASK_TOKEN: run.get("asks_token"),
+        Step.PROMOTE_WITH_TOKEN: run.get("asks_token"),
         Step.POSTCHECK: True,
         Step.WAIT_REDUNDANT: True,
         Step.NOTE_ABSENT: set(plan.get("lost", ())) - set(plan.get("to_rejoin", ())),

@@ -6,13 +6,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
 from ...base.errors import CustodesError, QuorumError
-from ...vault import operator
+from ...vault import auth, operator
 from ...vault.client import VaultClient
 from ...vault.cluster import wait_for
 from ..context import Context
@@ -255,15 +255,25 @@ def refuse_stray(context: Context) -> None:
     )
 
 
-def promote(context: Context) -> None:
+def promote(context: Context, login: Mapping[str, Any] | None = None) -> None:
     """Make the planned voters permanent. OpenBao keeps its non-voters in storage, which peers.json does not change."""
     voters = [peer["id"] for peer in context.run["quorum"]["peers"] if not peer["non_voter"]]
     try:
-        with context.session() as client:
+        with context.session(login) as client:
             operator.promote(client, voters, 30.0)
+        context.run.pop("voter_problem", None)
     except CustodesError as error:
         # The cluster serves requests, so this is only a warning in the record.
         context.run["voter_problem"] = context.hide(error)
+        if context.settings.ask_token and not login:
+            context.warn(str(error))
+            context.run["asks_token"] = True
+
+
+def promote_with_token(context: Context) -> None:
+    """Repeat the promotion with the operator's token. Without one, the record has the commands."""
+    if context.settings.typed_token:
+        promote(context, auth.with_token(context.settings.auth, context.settings.typed_token))
 
 
 def note_absent(context: Context) -> None:

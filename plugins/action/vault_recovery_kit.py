@@ -1,0 +1,98 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Write a recovery kit on the controller. The decisions are in module_utils/protection/kit.py."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from ansible import context
+from ansible.errors import AnsibleError
+from ansible.plugins.action import ActionBase
+from ansible.template import Templar, trust_as_template
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import (
+    HOST_VARIABLES,
+    Request,
+)
+
+SPEC: dict[str, dict[str, Any]] = {
+    "path": {"type": "str", "required": True},
+    "password": {"type": "str", "required": True, "no_log": True},
+    "cluster_id": {"type": "str", "required": True},
+    "cluster_name": {"type": "str", "required": True},
+    # With no_log, ansible-core 2.22 would mask the bucket and the prefix, such as "prod", in all later messages.
+    "variables": {"type": "dict", "required": True},
+    "hosts": {"type": "dict", "default": {}},
+    "seal": {"type": "str", "default": "shamir"},
+    "url": {"type": "str", "default": ""},
+    "audit_logs": {"type": "list", "elements": "str", "default": []},
+}
+_ARGUMENTS = {
+    "ansible_user": "remote_user",
+    "ansible_private_key_file": "private_key_file",
+    "ansible_ssh_common_args": "ssh_common_args",
+    "ansible_ssh_extra_args": "ssh_extra_args",
+}
+"""Connection settings that may come from the command line or ansible.cfg instead of the inventory."""
+ROOT = Path(__file__).parents[2]
+
+
+class VaultCipher:
+    """Encrypt and decrypt with Ansible's own filters. Raises ConfigError if the password is empty."""
+
+    def __init__(self, templar: Templar, password: str) -> None:
+        # Ansible strips a password that it reads from the prompt or from a file.
+        self._templar, self._password = templar, password.encode().strip().decode()
+        if not self._password:
+            raise ConfigError("Cannot use the recovery kit: its password is empty. Nothing was changed.")
+
+    def encrypt(self, text: str) -> str:
+        """Return the content of an encrypted file."""
+        return self._apply("vault", text)
+
+    def decrypt(self, content: str) -> str | None:
+        """Return the text, or None if the password does not open it."""
+        try:
+            # The filter returns an unencrypted file as it is, which would accept any password.
+            return self._apply("unvault", content) if content.startswith("$ANSIBLE_VAULT;") else None
+        except AnsibleError:
+            return None
+
+    def _apply(self, name: str, data: str) -> str:
+        expression = trust_as_template(f"data | ansible.builtin.{name}(secret, vault_id='default')")
+        templar = self._templar.copy_with_new_env(available_variables={"data": data, "secret": self._password})
+        return str(templar.evaluate_expression(expression))
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        args = self.validate_argument_spec(argument_spec=SPEC)[1]
+        path, password = Path(controller_path(args.pop("path") or ".")), args.pop("password")
+        request = Request(**{**args, "hosts": read_hosts(task_vars or {}, args["hosts"])})
+        try:
+            cipher = VaultCipher(self._templar, password)
+            return write_kit(path, request, cipher, ROOT, check_mode=self._task.check_mode)
+        except CustodesError as error:
+            return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
+
+
+def read_hosts(variables: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
+    """Return the variables of each host in the group ``vault``. The inventory overrides those in `found`."""
+    common = {name: value for name, argument in _ARGUMENTS.items() if (value := context.CLIARGS.get(argument))}
+    hosts = {}
+    for name in variables["groups"].get("vault", ()):
+        host = variables["hostvars"][name]
+        hosts[name] = {**common, **found.get(name, {}), **{key: host[key] for key in HOST_VARIABLES if key in host}}
+    return hosts

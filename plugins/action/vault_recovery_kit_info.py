@@ -1,0 +1,67 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the variables of a recovery kit on the controller."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import yaml
+from ansible.plugins.action import ActionBase
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit import open_kit, resolve_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import VARIABLES
+
+SPEC: dict[str, dict[str, Any]] = {
+    "path": {"type": "str", "required": True},
+    "password": {"type": "str", "no_log": True},
+    "cluster_id": {"type": "str"},
+}
+
+
+class _Loader(yaml.SafeLoader):
+    """Also reads the tag of text that is not a template."""
+
+
+_Loader.add_constructor("!unsafe", lambda _loader, node: node.value)
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        args = self.validate_argument_spec(argument_spec=SPEC)[1]
+        try:
+            cipher = None if args["password"] is None else VaultCipher(self._templar, args["password"])
+            return {
+                "changed": False,
+                **read_kit(Path(controller_path(args["path"] or ".")), cipher, args["cluster_id"]),
+            }
+        except CustodesError as error:
+            return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
+
+
+def read_kit(path: Path, cipher: VaultCipher | None, cluster_id: str | None = None) -> dict[str, Any]:
+    """Return ``exists`` and ``variables``, which are empty without a cipher. Raises FileError."""
+    kit = open_kit(path, cipher, cluster_id)
+    if kit is None or kit.text is None or cipher is None:
+        return {"exists": bool(kit and kit.text is not None), "variables": {}}
+    try:
+        variables = yaml.load(kit.text, _Loader)  # noqa: S506 - a SafeLoader
+    except yaml.YAMLError:
+        # The error quotes a line, which may have a secret.
+        variables = None
+    if not isinstance(variables, dict):
+        raise FileError(
+            f"Cannot read {path / VARIABLES}: it is not a YAML dictionary. Nothing was changed. Correct it with "
+            "'ansible-vault edit'."
+        )
+    return {"exists": True, "variables": resolve_files(variables, path)}

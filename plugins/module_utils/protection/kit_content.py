@@ -1,0 +1,265 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide what a recovery kit contains. No function here changes a file."""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from ..backup.recovery_kit import (
+    MAX_BUNDLE_BYTES,
+    STORE_CA,
+    VAULT_CA,
+    Template,
+    collect_warnings,
+    drop_backup_options,
+    format_yaml,
+    refer_to,
+)
+from ..base.errors import ConfigError, FileError
+from ..base.files import explain, read_regular
+from ..base.redaction import find_inline_secrets
+from ..net.tls import decode_certificates
+from ..stores.options import parse_stores
+
+
+class EntryPoint(NamedTuple):
+    """A playbook of the collection, with its purpose, example arguments and runbook for the kit's page."""
+
+    playbook: str
+    purpose: str
+    arguments: str = ""
+    runbook: str = ""
+
+    @property
+    def file(self) -> str:
+        """The name of the file in the kit."""
+        return f"{self.playbook.replace('_', '-')}.yml"
+
+
+ENTRY_POINTS = (
+    EntryPoint("recover_vault", "No node has its data", "", "vault-lost.md"),
+    EntryPoint("recover_vault_quorum", "Most nodes are lost", "-e vault_quorum_lost=HOST,HOST", "vault-quorum-lost.md"),
+    EntryPoint("recover_vault_secrets", "A secret was deleted", "-e vault_secrets_paths=secret/app/db"),
+    EntryPoint("review_lost_window", "After a recovery, list what it has lost", "", "lost-window.md"),
+    EntryPoint("list_vault_snapshots", "List the snapshots, which also tests the password and the store"),
+)
+
+COLLECTION = "ansible_collections/custodes/security_dr"
+INVENTORY, DEFAULTS, VARIABLES = "inventory.yml", "group_vars/all/defaults.yml", "group_vars/all/kit.yml"
+LOCK, RUNBOOKS = "meta/controller-requirements.lock", "docs/runbooks/disasters"
+UPDATE = ".update"
+"""During an update, this directory has the previous collection. Ansible uses it until the new one is in place."""
+
+ANSIBLE_CFG = f"""\
+[defaults]
+inventory = {INVENTORY}
+ask_vault_pass = true
+collections_path = collections:{UPDATE}:~/.ansible/collections:/usr/share/ansible/collections
+callback_result_format = yaml
+display_skipped_hosts = false
+internal_poll_interval = 0.01
+interpreter_python = auto_silent
+localhost_warning = false
+nocows = true
+"""
+
+KEY_FILE = "ansible_ssh_private_key_file"
+HOST_VARIABLES = (
+    *(f"ansible_{name}" for name in ("connection", "host", "port", "user", "python_interpreter", "pipelining")),
+    *(f"ansible_ssh_{name}" for name in ("host", "port", "user", "args", "common_args", "extra_args", "pipelining")),
+    *("ansible_private_key_file", KEY_FILE, "ansible_host_key_checking", "ansible_ssh_host_key_checking"),
+    *(f"ansible_become{name}" for name in ("", "_method", "_user", "_exe", "_flags")),
+    *("ansible_remote_tmp", "ansible_shell_type", "ansible_shell_executable", "vault_api_addr", "vault_product"),
+    *(f"vault_recovery_{name}" for name in ("stop_command", "start_command", "log_command", "service")),
+    *("vault_recovery_lock_path", "vault_recovery_data_path"),
+    *(f"vault_quorum_{name}" for name in ("node_id", "data_path", "stop_command", "start_command", "stop_timeout")),
+)
+"""The only variables of a host that reach the kit."""
+
+_SEAL_OPTIONS = {
+    *("region", "kms_key_id", "endpoint", "address", "key_name", "mount_path", "namespace", "tls_server_name"),
+    *("vault_name", "tenant_id", "client_id", "environment", "resource", "project", "key_ring", "crypto_key"),
+    *("current_key_id", "previous_key_id"),
+}
+"""The parameters of seal stanzas that name a key, but give no access to it."""
+_FORBIDDEN = re.compile(r"(vault_\w*|root_)?token|\w*key_shares|\w*seal_credentials|(unseal|recovery)_keys\w*")
+_OUTSIDE_FILES = ("kubeconfig", "cert_auth_public_key", "cert_auth_private_key")
+_COLLECTION_FILES = (
+    *("LICENSE", "meta/runtime.yml", "meta/*requirements.txt", LOCK, f"{RUNBOOKS}/*.md", "playbooks/tasks/*.yml"),
+    *("plugins/**/*.py", "plugins/**/*.j2", "roles/*/templates/*", "roles/*/files/*", "roles/*/tasks/**/*.yml"),
+    *("roles/*/defaults/main.yml", "roles/*/vars/main.yml", "roles/*/handlers/main.yml", "roles/*/meta/*.yml"),
+)
+
+
+@dataclass(frozen=True, repr=False)
+class Request:
+    """The options of the module vault_recovery_kit. `hosts` has the variables of each host. Paths are absolute."""
+
+    cluster_id: str
+    cluster_name: str
+    variables: Mapping[str, Any]
+    hosts: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    seal: str = "shamir"
+    url: str = ""
+    audit_logs: list[str] = field(default_factory=list)
+
+
+class Content:
+    """The parts of a kit that depend on the cluster.
+
+    Attributes:
+        certificates: the content of each CA file, by its name in the kit.
+        warnings: things that the kit lacks.
+
+    Raises:
+        ConfigError, FileError, StoreError: the request cannot give a working kit, or has a secret that no kit may hold.
+    """
+
+    def __init__(self, request: Request) -> None:
+        self.request = request
+        self.certificates: dict[str, bytes] = {}
+        self.warnings: list[str] = []
+        self.hosts = {name: dict(self._select(name, variables)) for name, variables in request.hosts.items()}
+        self.stores = [
+            drop_backup_options(store)
+            for store in parse_stores(request.variables.get("vault_recovery_store"), "vault_recovery_store")
+        ]
+        self._check()
+        stores = self.stores if len(self.stores) > 1 else self.stores[0]
+        self.variables: dict[str, Any] = self._convert("", {**request.variables, "vault_recovery_store": stores})
+        self.warnings += collect_warnings(self.stores[0], "of the store")
+
+    def _check(self) -> None:
+        has_other_nodes = any(self.request.variables.get(f"vault_recovery_{name}") for name in ("nodes", "kubernetes"))
+        problems = [
+            f"{name} has no vault_api_addr" for name, host in self.hosts.items() if "vault_api_addr" not in host
+        ]
+        if not self.hosts and not has_other_nodes:
+            problems.append("the inventory group 'vault' has no hosts")
+        if not self.stores:
+            problems.append("vault_recovery_store is not set")
+        if problems:
+            raise ConfigError(f"Cannot write the recovery kit: {', '.join(problems)}. Nothing was changed.")
+
+    def _select(self, host: str, variables: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
+        for name in HOST_VARIABLES:
+            if (value := variables.get(name)) is None:
+                continue
+            if find_inline_secrets(str(value)) or "sshpass" in str(value):
+                self.warnings.append(f"The kit omits {name} of {host}, because it has a secret. Set it with -e.")
+            elif name.endswith("private_key_file"):
+                yield KEY_FILE, _shorten(str(value))
+            elif name == "ansible_python_interpreter" and value == sys.executable:
+                is_local = str(variables.get("ansible_connection")).endswith("local")
+                yield name, Template("{{ ansible_playbook_python }}") if is_local else "auto_silent"
+            else:
+                yield name, value
+
+    def _convert(self, name: str, value: Any) -> Any:
+        """Return a variable or an option as the kit stores it."""
+        if value and _FORBIDDEN.fullmatch(name):
+            raise ConfigError(
+                f"Cannot write the recovery kit: it must hold no token, key share or seal key, but {name} is set. "
+                "Nothing was changed. Remove it from the kit's variables."
+            )
+        if isinstance(value, Mapping):
+            names = [key for key in value if not name.endswith("seal_options") or key in _SEAL_OPTIONS]
+            return {key: self._convert(str(key), value[key]) for key in sorted(names) if value[key] is not None}
+        if isinstance(value, (list, tuple)):
+            return [self._convert(name, item) for item in value]
+        if value and name.endswith("ca_cert"):
+            return self._add_certificates(VAULT_CA if name == "vault_recovery_ca_cert" else STORE_CA, str(value))
+        return _shorten(str(value)) if value and name in _OUTSIDE_FILES else value
+
+    def _add_certificates(self, name: str, path: str) -> Template:
+        content = _read_certificates(Path(path).expanduser())
+        while self.certificates.setdefault(name, content) != content:
+            name = f"other-{name}"
+        return refer_to(name)
+
+    def format_variables(self) -> str:
+        """Return the text of VARIABLES before its encryption."""
+        return _format_file("", self.variables)
+
+    def list_plain_files(self) -> dict[str, str]:
+        """Return the text of each unencrypted file but the page and the certificates."""
+        inventory = ["---", "# For other addresses, see README.md.", "vault:", f"  hosts:{'' if self.hosts else ' {}'}"]
+        for name, variables in self.hosts.items():
+            inventory += [f"    {format_yaml(name)}:", *(f"      {k}: {format_yaml(v)}" for k, v in variables.items())]
+        comment = "# To override a variable, set it in group_vars/all/local.yml, which no update changes.\n"
+        return {
+            DEFAULTS: _format_file(comment, self._list_defaults()),
+            INVENTORY: "\n".join([*inventory, ""]),
+            "ansible.cfg": ANSIBLE_CFG,
+            **{
+                entry.file: f"---\n- name: {entry.purpose}\n"
+                f"  ansible.builtin.import_playbook: custodes.security_dr.{entry.playbook}\n"
+                for entry in ENTRY_POINTS
+            },
+        }
+
+    def _list_defaults(self) -> dict[str, Any]:
+        """Return the variables that let the other playbooks use the connection and the login of the recovery."""
+        first_node = "vault_recovery_nodes[0] | default(hostvars[groups.vault[0]].vault_api_addr)"
+        connection = {
+            name: Template(f"{{{{ vault_recovery_{name} }}}}")
+            for name in ("ca_cert", "tls_server_name", "resolve", "kubernetes")
+            if self.variables.get(f"vault_recovery_{name}")
+        }
+        if "kubernetes" in connection:
+            connection["kubernetes"] = Template(
+                "{{ vault_recovery_kubernetes | custodes.security_dr.controller_kubeconfig }}"
+            )
+        return {
+            "vault_recovery_snapshot": "latest",
+            "vault_ask_token": True,
+            "vault_kit_url": self.request.url or Template(f"{{{{ {first_node} }}}}"),
+            "vault_secrets_vault": {"url": Template("{{ vault_kit_url }}"), **connection},
+            "vault_secrets_directory": "vault-secrets",
+            "vault_lost_window_vault": Template(
+                "{{ vault_secrets_vault | combine(vault_recovery_auth | default({})) }}"
+            ),
+            "vault_lost_window_sources": [{"name": "nodes", "type": "audit_file", "url": refer_to("audit-logs")}],
+        }
+
+
+def _format_file(comment: str, variables: Mapping[str, Any]) -> str:
+    return "".join(["---\n", comment, *(f"{name}: {format_yaml(value)}\n" for name, value in variables.items())])
+
+
+def _shorten(path: str) -> str:
+    """Return the path of a file outside of the kit in a form that also fits another user's home directory."""
+    path, home = os.path.abspath(os.path.expanduser(path)), os.path.expanduser("~").rstrip("/")
+    return f"~{path.removeprefix(home)}" if home and path.startswith(f"{home}/") else path
+
+
+def _read_certificates(path: Path) -> bytes:
+    """Return only the certificates of a file or a directory, because a PEM file may also have a private key."""
+    try:
+        files = sorted(file for file in path.iterdir() if file.is_file()) if path.is_dir() else [path]
+        text = "".join(decode_certificates(read_regular(file, MAX_BUNDLE_BYTES)) for file in files)
+    except OSError as error:
+        raise FileError(f"Cannot read the CA file {path}: {explain(error)}. Nothing was changed.") from error
+    blocks = re.findall(r"(?s)-----BEGIN (?:TRUSTED )?CERTIFICATE-----.*?CERTIFICATE-----", text)
+    if not blocks:
+        raise FileError(f"Cannot use the CA file {path}: it has no certificate. Nothing was changed.")
+    return "".join(f"{block}\n" for block in dict.fromkeys(blocks)).encode()
+
+
+def read_collection(root: Path) -> dict[str, bytes]:
+    """Return the files that the kit copies from a clone or an installed collection. Raises OSError."""
+    paths = {path.relative_to(root) for pattern in _COLLECTION_FILES for path in root.glob(pattern) if path.is_file()}
+    files = {str(path): (root / path).read_bytes() for path in paths if "/." not in f"/{path}"}
+    # Users keep variables and playbooks of their own here. Each of ours names itself in its header.
+    for path in root.glob("playbooks/*.yml"):
+        if path.is_file() and f" custodes.security_dr.{path.stem}".encode() in (content := path.read_bytes()):
+            files[f"playbooks/{path.name}"] = content
+    return files

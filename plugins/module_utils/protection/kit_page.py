@@ -1,0 +1,135 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Write the page of instructions in a recovery kit, as Markdown that also reads well in a terminal."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+
+from ..base.redaction import hide_url
+from .kit_content import COLLECTION, ENTRY_POINTS, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content
+
+_COPY = f"collections/{COLLECTION}"
+_PAGE = """\
+# Recovery kit of the cluster {name}
+
+If the cluster is lost, start empty nodes, and run this command in this directory. It asks for the kit's password.
+
+    ansible-playbook recover-vault.yml
+
+Add `--check` to see the plan first. If the playbook stops, follow its message and run the same command again.
+
+Cluster ID: {id}. Seal: {seal}. Snapshots: {stores}.
+
+## What else you need
+
+{needs}
+
+Install the Python packages, with Python 3.11 or newer:
+
+    python3 -m venv ~/custodes && . ~/custodes/bin/activate
+    pip install --require-hashes --only-binary=:all: -r {copy}/{lock}
+{optional}
+## Other addresses
+
+{addresses}
+
+Put variables of your own in `group_vars/all/local.yml`. To use an older snapshot, add `-e vault_recovery_snapshot=previous`.
+
+## Commands
+
+{commands}
+The kit's login only reads. A playbook asks for a token before it writes to a running cluster.
+Single secrets also need bubblewrap and the `vault` or `bao` program on this machine, and key shares.
+If the first node is down, add `-e vault_kit_url=https://NODE:8200` for single secrets and the lost window.
+
+{audit}
+
+The runbooks are in `{copy}/{runbooks}`.
+
+## Keep the kit
+
+Keep a copy outside of Vault and its site, and the password in another place. With enough key shares, the kit gives
+access to every secret. Run protect_vault again when the nodes, the store or the CA change, and replace the copies.
+"""
+_HOST_ADDRESSES = f"""\
+Copy the inventory within this directory. In the copy, change `ansible_host` and `vault_api_addr` of each host.
+
+    cp {INVENTORY} new-nodes.yml
+    ansible-playbook -i new-nodes.yml recover-vault.yml
+
+If the nodes have certificates of another CA, add `-e vault_recovery_ca_cert=FILE`."""
+_POD_ADDRESSES = """\
+Set KUBECONFIG to reach another Kubernetes cluster. For another namespace, StatefulSet or context, add:
+
+    -e '{"vault_recovery_kubernetes": {"namespace": "NAMESPACE", "statefulset": "NAME"}}'"""
+_NODE_ADDRESSES = "Add `-e vault_recovery_nodes=https://NODE:8200,https://NODE:8200`."
+
+
+def format_page(content: Content) -> str:
+    """Return the page. It is not encrypted, so it has no credential."""
+    request, pods = content.request, content.variables.get("vault_recovery_kubernetes")
+    has_optional = any(store["type"] in ("gcs", "azure") or "age_recipients" in store for store in content.stores)
+    return _PAGE.format(
+        name=request.cluster_name,
+        id=request.cluster_id,
+        seal=request.seal,
+        stores=", ".join(map(_name_store, content.stores)),
+        needs="\n".join(f"- {need}" for need in _list_needs(content)),
+        copy=_COPY,
+        lock=LOCK,
+        runbooks=RUNBOOKS,
+        optional=f"    pip install -r {_COPY}/meta/optional-requirements.txt\n" if has_optional else "",
+        addresses=_POD_ADDRESSES if pods else _HOST_ADDRESSES if content.hosts else _NODE_ADDRESSES,
+        commands="\n".join(
+            f"{entry.purpose}{f' (runbook {entry.runbook})' if entry.runbook else ''}:\n\n"
+            f"    {f'ansible-playbook {entry.file} {entry.arguments}'.strip()}\n"
+            for entry in ENTRY_POINTS
+        ),
+        audit=_describe_audit_logs(content),
+    )
+
+
+def _name_store(store: dict[str, object]) -> str:
+    place = "/".join(str(store[name]) for name in ("path", "bucket", "container", "prefix") if store.get(name))
+    endpoint = f" at {hide_url(str(store['endpoint_url']))}" if store.get("endpoint_url") else ""
+    return f"{place} ({store['type']}{endpoint})"
+
+
+def _list_needs(content: Content) -> Iterator[str]:
+    yield "The kit's password. Ansible asks for it as `Vault password`."
+    nodes = ", ".join(f"{name} ({host['vault_api_addr']})" for name, host in content.hosts.items())
+    yield (
+        "Running nodes with empty data directories, the same product in the same or a newer version, and the same "
+        f"seal{f': {nodes}' if nodes else ''}. Do not initialize them."
+    )
+    if pods := content.variables.get("vault_recovery_kubernetes"):
+        names = ", ".join(f"{name} {value}" for name, value in pods.items())
+        yield f"`kubectl`, and a kubeconfig with access to the pods: {names}."
+    if content.hosts:
+        yield f"SSH access to the nodes, with their host keys and sudo. {INVENTORY} has the settings, but no password."
+    for path in sorted({host[KEY_FILE] for host in content.hosts.values() if KEY_FILE in host}):
+        yield f"The SSH key {path}. If it is elsewhere, add `-e {KEY_FILE}=FILE`."
+    if content.request.seal == "shamir":
+        yield "Enough unseal key shares, as they were when the snapshot was taken."
+    else:
+        seal = content.variables.get("vault_secrets_node", {}).get("seal_options", {})
+        key = ", ".join(f"{name} {hide_url(str(value))}" for name, value in seal.items())
+        yield f"The key of the {content.request.seal} seal{f' ({key})' if key else ''}. The nodes need access to it."
+    if any("age_recipients" in store and "age_identity" not in store for store in content.stores):
+        yield "The private age key of the store."
+    if not content.variables.get("vault_recovery_ca_cert"):
+        yield "A trust store on this machine that has the CA of the nodes, if they use TLS."
+    yield from content.warnings
+
+
+def _describe_audit_logs(content: Content) -> str:
+    text = "The review of the lost window reads the audit logs of the old nodes from the directory `audit-logs`."
+    paths = content.request.audit_logs
+    if not (paths and content.hosts):
+        return f"{text} Copy {', '.join(paths) or 'them'} there."
+    arguments = (f"src={shlex.quote(path)} dest=audit-logs/" for path in paths)
+    commands = "\n".join(f"    ansible vault -b -m fetch -a {shlex.quote(one)}" for one in arguments)
+    return f"{text}\nIf their disks still exist, copy the logs, and any rotated ones:\n\n{commands}"

@@ -1,0 +1,281 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test what a recovery kit holds, and that an update loses nothing. Ansible itself reads the kit back."""
+
+import json
+import os
+import shutil
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from ansible.parsing.dataloader import DataLoader
+from ansible.parsing.vault import VaultSecret
+from ansible.plugins.filter import encryption
+from ansible.template import is_trusted_as_template
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, read_hosts
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import (
+    COLLECTION,
+    ENTRY_POINTS,
+    LOCK,
+    RUNBOOKS,
+    UPDATE,
+    VARIABLES,
+    Request,
+    read_collection,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import with_token
+
+CERTIFICATE = "-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\n"
+STORE = {"type": "s3", "bucket": "backups", "prefix": "prod", "access_key": "key", "secret_key": "store-secret"}
+HOSTS = {f"vault-{number}": {"vault_api_addr": f"https://vault-{number}:8200"} for number in (1, 2, 3)}
+REQUEST = Request("id-1", "prod", {"vault_recovery_store": STORE}, HOSTS)
+PLAYBOOK = "playbooks/recover_vault.yml"
+
+
+class Cipher:
+    """Call the two filters without a templar."""
+
+    def __init__(self, password="password"):
+        self.password = password
+
+    def encrypt(self, text):
+        return encryption.do_vault(text, self.password, vault_id="default")
+
+    def decrypt(self, content):
+        try:
+            return encryption.do_unvault(content, self.password, vault_id="default")
+        except Exception:  # noqa: BLE001
+            return None
+
+
+def plant(directory, files):
+    for name, text in files.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(text)
+
+
+def read_all(directory):
+    return {str(file.relative_to(directory)): file.read_bytes() for file in directory.rglob("*") if file.is_file()}
+
+
+@pytest.fixture
+def path(tmp_path):
+    return tmp_path / "kit"
+
+
+@pytest.fixture
+def source(tmp_path):
+    plant(tmp_path / "source", {PLAYBOOK: "# custodes.security_dr.recover_vault", "plugins/modules/a.py": "1"})
+    return tmp_path / "source"
+
+
+@pytest.fixture
+def write(path, source):
+    def write(*, password="password", check_mode=False, variables=(), **changes):
+        request = replace(REQUEST, variables={**REQUEST.variables, **dict(variables)}, **changes)
+        return kit.write_kit(path, request, Cipher(password), source, check_mode=check_mode)
+
+    return write
+
+
+def load_variables(path):
+    loader = DataLoader()
+    loader.set_vault_secrets([("default", VaultSecret(b"password"))])
+    return loader.load_from_file(str(path / VARIABLES), trusted_as_template=True)
+
+
+def load_hosts(path):
+    inventory = DataLoader().load_from_file(str(path / "inventory.yml"))
+    return inventory["vault"]["hosts"]
+
+
+def test_check_mode_and_a_second_run_change_nothing(write, path):
+    planned = write(check_mode=True)
+    assert (planned["changed"], path.exists()) == (True, False)
+    assert write() == planned
+    plant(path / "collections" / COLLECTION, {"plugins/modules/__pycache__/a.pyc": ""})
+    before = read_all(path)
+    assert not write()["changed"]
+    assert read_all(path) == before
+    assert path.stat().st_mode & 0o777 == 0o700
+    assert load_hosts(path) == HOSTS
+
+
+def test_no_planted_secret_reaches_the_kit(write, path, tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    plant(tmp_path, {"ca.pem": f"-----BEGIN PRIVATE KEY-----\nPLANTED\n-----END PRIVATE KEY-----\n{CERTIFICATE}"})
+    plant(tmp_path, {"id": "PLANTED"})
+    secrets = ("ansible_password", "ansible_become_pass", "ansible_private_key", "ansible_private_key_passphrase")
+    host = {
+        **dict.fromkeys((*secrets, "vault_token", "vault_recovery_key_shares", "anything"), "PLANTED"),
+        "ansible_ssh_common_args": "-o ProxyCommand='sshpass -p PLANTED ssh -W %h:%p jump'",
+        "vault_recovery_stop_command": "VAULT_TOKEN=PLANTED stop-vault",
+        "ansible_private_key_file": str(tmp_path / "id"),
+        "ansible_python_interpreter": sys.executable,
+        "ansible_port": 2222,
+    }
+    hosts = read_hosts({"groups": {"vault": ["vault-1"]}, "hostvars": {"vault-1": host}}, HOSTS)
+    seal = {"region": "eu-central-1", "secret_key": "PLANTED", "token": "PLANTED", "current_key": "PLANTED"}
+    variables = {"vault_recovery_ca_cert": str(tmp_path / "ca.pem"), "vault_secrets_node": {"seal_options": seal}}
+
+    notes = write(hosts=hosts, variables=variables, seal="awskms")["notes"]
+
+    plain = b"".join(read_all(path).values()).decode()
+    everything = plain + json.dumps([load_variables(path), notes])
+    assert not [text for text in ("PLANTED", str(tmp_path), sys.executable) if text in everything]
+    assert STORE["secret_key"] not in plain
+    assert len(notes) == 2
+    assert load_hosts(path)["vault-1"] == {
+        **HOSTS["vault-1"],
+        "ansible_port": 2222,
+        "ansible_python_interpreter": "auto_silent",
+        "ansible_ssh_private_key_file": "~/id",
+    }
+    assert (path / "vault-ca.pem").read_text() == CERTIFICATE
+    page = (path / "README.md").read_text()
+    assert all(value in page for value in ("~/id", "eu-central-1", "https://vault-1:8200", "backups/prod"))
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"variables": {"vault_recovery_auth": {"token": "PLANTED"}}},
+        {"variables": {"vault_recovery_target_token": "PLANTED"}},
+        {"variables": {"vault_recovery_key_shares": ["PLANTED"]}},
+        {"variables": {"vault_secrets_node": {"seal_credentials": {"current_key": "PLANTED"}}}},
+        {"variables": {"vault_recovery_store": None}},
+        {"variables": {"vault_recovery_ca_cert": "/missing/ca.pem"}},
+        {"hosts": {"vault-1": {}}},
+        {"hosts": {}},
+    ],
+)
+def test_refuses_a_kit_with_a_key_or_one_that_cannot_work(write, path, changes):
+    with pytest.raises(CustodesError) as raised:
+        write(**changes)
+    assert "PLANTED" not in str(raised.value)
+    assert not path.exists()
+
+
+@pytest.mark.parametrize(
+    "text", ["{{ 7 * 7 }}", "{% x", '{"a": 1}', "#jinja2:x", "0123", "no", "a\n\"'\\ b ", "ä\U0001f511\x85\u2028\x7f"]
+)
+def test_text_stays_text(write, path, text):
+    variables = {"vault_recovery_store": {**STORE, "secret_key": text}, "vault_recovery_canaries": [text]}
+    write(variables=variables)
+    loaded = load_variables(path)
+    assert loaded == read_kit(path, Cipher())["variables"] == variables
+    if "{" in text or "#" in text:
+        assert not is_trusted_as_template(loaded["vault_recovery_canaries"][0])
+
+
+def test_variables_that_were_read_back_give_the_same_kit(write, path, tmp_path):
+    plant(tmp_path, {"a.pem": CERTIFICATE, "b/b.pem": CERTIFICATE.replace("QUJD", "REVG")})
+    stores = [{**STORE, "ca_cert": str(tmp_path / name), "retention": {}} for name in ("a.pem", "b")]
+    assert read_kit(path, Cipher()) == {"exists": False, "variables": {}}
+    write(variables={"vault_recovery_store": stores, "vault_recovery_ca_cert": str(tmp_path / "a.pem")})
+    assert read_kit(path, None) == {"exists": True, "variables": {}}
+    variables = read_kit(path, Cipher())["variables"]
+    assert ["REVG" in Path(store["ca_cert"]).read_text() for store in variables["vault_recovery_store"]] == [
+        False,
+        True,
+    ]
+    assert not write(variables=variables)["changed"]
+
+
+@pytest.mark.parametrize("case", ["password", "cluster", "format", "not a kit"])
+def test_a_directory_that_is_not_this_kit_stays_unchanged(write, path, case):
+    write()
+    if case == "format":
+        (path / kit.MARKER).write_text(json.dumps({**json.loads((path / kit.MARKER).read_text()), "format": 2}))
+    if case == "not a kit":
+        (path / kit.MARKER).unlink()
+    before = read_all(path)
+    with pytest.raises(CustodesError):
+        write(seal="awskms", **{"password": {"password": "wrong"}, "cluster": {"cluster_id": "id-2"}}.get(case, {}))
+    assert read_all(path) == before
+
+
+def test_an_update_keeps_the_records_and_the_users_files(write, path, source):
+    write()
+    own = {
+        "vault-recovery/journal.json": "{}",
+        "group_vars/all/local.yml": "a: 1",
+        "collections/ansible_collections/other/one/x": "x",
+    }
+    plant(path, {**own, "inventory.yml": "edited"})
+    (source / "plugins/modules/a.py").rename(source / "plugins/modules/b.py")
+    write(variables={"vault_recovery_rpo": 60})
+    assert {name: (path / name).read_text() for name in own} == own
+    assert list(read_all(path / kit.EDITED).values()) == [b"edited"]
+    assert read_all(path / "collections" / COLLECTION) == read_all(source)
+    assert (load_hosts(path), load_variables(path)["vault_recovery_rpo"]) == (HOSTS, 60)
+
+
+@pytest.mark.parametrize("is_update", [False, True])
+def test_the_kit_works_after_every_step_of_a_write(write, path, source, tmp_path, monkeypatch, is_update):
+    """A copy of the directory before each rename and removal simulates a kill at that point."""
+    versions, copies = [read_all(source)], []
+    if is_update:
+        write()
+    plant(source, {"plugins/modules/a.py": "2", "plugins/modules/b.py": "2"})
+    versions.append(read_all(source))
+
+    def copy_before(function):
+        def call(*args, **kwargs):
+            copies.append(shutil.copytree(path, tmp_path / f"copy-{len(copies)}"))
+            return function(*args, **kwargs)
+
+        return call
+
+    with monkeypatch.context() as patch:
+        for name in ("replace", "rmdir"):
+            patch.setattr(os, name, copy_before(getattr(os, name)))
+        write(variables={"vault_recovery_rpo": 60})
+
+    assert len(copies) > 5
+    for copy in copies:
+        if is_update:
+            found = next(
+                copy / name / COLLECTION for name in ("collections", UPDATE) if (copy / name / COLLECTION).exists()
+            )
+            assert read_all(found) in versions
+            assert load_variables(copy)["vault_recovery_store"] == STORE
+        kit.write_kit(copy, REQUEST, Cipher(), source, check_mode=False)
+        assert read_all(copy / "collections" / COLLECTION) == versions[1]
+        assert not (copy / UPDATE).exists()
+        assert load_variables(copy) == REQUEST.variables
+
+
+def test_the_copy_of_a_clone_has_none_of_its_private_files(source):
+    expected = read_all(source)
+    names = (".venv/a.py", ".git/config", "tests/a.py", "inventory", "vault-kit/kit.json", "playbooks/secrets.yml")
+    plant(source, dict.fromkeys((*names, "playbooks/group_vars/all.yml", "roles/a/files/.password"), "private"))
+    (source / "playbooks/recover-vault.yml").symlink_to("recover_vault.yml")
+    assert read_collection(source) == expected
+
+
+def test_the_copy_has_all_that_runs_and_all_that_the_page_names():
+    running = {
+        str(file.relative_to(ROOT))
+        for pattern in ("plugins/**/*.*", "roles/**/*.*", "playbooks/*_*.yml", "playbooks/tasks/*")
+        for file in ROOT.glob(pattern)
+        if file.suffix not in (".pyc", ".md")
+    }
+    named = {f"{RUNBOOKS}/{entry.runbook}" for entry in ENTRY_POINTS if entry.runbook}
+    named |= {LOCK, *(f"playbooks/{entry.playbook}.yml" for entry in ENTRY_POINTS)}
+    assert (running | named) - read_collection(ROOT).keys() == set()
+
+
+@pytest.mark.parametrize(
+    ("answer", "login"),
+    [(None, {}), ("", {"auth_method": "token"}), (" s.a\r", {"auth_method": "token", "token": "s.a"})],
+)
+def test_a_typed_token_replaces_the_login(answer, login):
+    options = {"url": "https://vault-1:8200", "auth_method": "approle"}
+    assert with_token(options, answer) == {**options, **login}
