@@ -7,6 +7,7 @@ action_groups:
     - ca_issuer
     - ca_issuer_info
     - drill_signature
+    - vault_assessment_info
     - vault_audit_file
     - vault_cluster_info
     - vault_generate_root

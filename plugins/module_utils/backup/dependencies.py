@@ -42,7 +42,7 @@ def read_dependencies(survey: Survey, passport: Passport, recovery_role: str | N
         "plugins": lambda: _read_plugins(survey) if passport["plugins"] else [],
         "mounts": survey.mounts,
         "quotas": lambda: [survey.read(f"sys/quotas/rate-limit/{name}") for name in passport["quotas"]],
-        "recovery_login": lambda: _read_login(survey, recovery_role) if recovery_role else {},
+        "recovery_login": lambda: read_login(survey, recovery_role) if recovery_role else {},
         "lease_expiry": lambda: {
             path: _read_expiry(survey, path) for path in filter(is_root_lease_path, secret_leases(passport))
         },
@@ -89,7 +89,8 @@ def _read_expiry(survey: Survey, path: str) -> list[int]:
     return sorted(parse_time(lease["expire_time"]) for lease in leases if lease)
 
 
-def _read_login(survey: Survey, role: str) -> dict[str, Any]:
+def read_login(survey: Survey, role: str) -> dict[str, Any]:
+    """Return the field ``recovery_login`` for the path of an AppRole. Raises VaultError."""
     secret_ids = [
         survey.write(f"{role}/secret-id-accessor/lookup", secret_id_accessor=accessor)
         for accessor in survey.keys(f"{role}/secret-id")

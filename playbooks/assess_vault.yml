@@ -1,0 +1,44 @@
+---
+# Show which disasters a Vault cluster would survive. Changes nothing in Vault or in a store, and needs no inventory.
+#
+#   export VAULT_ADDR=https://vault.example.com:8200
+#   ansible-playbook custodes.security_dr.assess_vault -e vault_store=s3://BUCKET/prod
+#
+# A token and a store are optional. See docs/reference/assessment.md.
+#
+# vault_store  Snapshot store, or a list of stores. The snapshots may be from other tools.
+# vault_escrow_stores  Stores with escrow snapshots, if these are not in the folder `escrow` of vault_store.
+# vault_rpo  Maximum age of the newest snapshot, such as 30m. Default: 26h.
+# vault_assess_vault  Connection and login options, as in the Vault modules. By default, VAULT_ADDR and your token.
+# vault_assess_directory  Directory for vault-assessment.html and vault-assessment.json. Default: the working directory.
+# vault_assess_fail_on  Set to `fails` or `unknown` to fail the run on that verdict, for CI. Default: never.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_any_host_in: [localhost]
+
+- name: Assess the Vault cluster
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars:
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  tasks:
+    - name: Assess the cluster
+      ansible.builtin.import_tasks: tasks/assess.yml
+      vars:
+        __assess_vault: "{{ vault_assess_vault | default({}) }}"
+        __assess_stores: >-
+          {{ vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true)
+          + vault_escrow_stores | default([]) | custodes.security_dr.stores('vault_escrow_stores', controller=true) }}
+        __assess_rpo: "{{ vault_rpo | default('') }}"
+        __assess_directory: "{{ vault_assess_directory | default('.') }}"
+        __assess_fail_on: "{{ vault_assess_fail_on | default('never') }}"

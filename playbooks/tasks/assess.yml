@@ -1,0 +1,22 @@
+---
+# Assess a cluster from the controller, print the table, and write the page and the JSON. Run it on localhost.
+#
+# __assess_vault  Connection and login options, as in the Vault modules. {} means VAULT_ADDR and the user's token.
+# __assess_stores  List of stores with their credentials, as the filter `stores` returns it. It may be empty.
+# __assess_rpo  Maximum age of the newest snapshot. Empty means 26 hours.
+# __assess_directory  Directory for the page and the JSON.
+# __assess_fail_on  never, fails or unknown.
+- name: Read the cluster and its stores
+  custodes.security_dr.vault_assessment_info:
+    stores: "{{ __assess_stores | default(omit, true) }}"
+    rpo: "{{ __assess_rpo | string | default(omit, true) }}"
+    inventory: "{{ ansible_inventory_sources | select('exists') | list }}"
+  module_defaults:
+    group/custodes.security_dr.vault: "{{ __assess_vault }}"
+  register: __assess_result
+
+- name: Show what the cluster would survive
+  custodes.security_dr.vault_assessment_report:
+    assessment: "{{ __assess_result.assessment }}"
+    directory: "{{ __assess_directory | custodes.security_dr.controller_path }}"
+    fail_on: "{{ __assess_fail_on }}"

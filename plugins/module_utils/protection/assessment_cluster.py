@@ -1,0 +1,222 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the facts of an assessment from the API of a cluster. Every request only reads."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Any, TypeVar
+from urllib.parse import urlsplit
+
+from ..backup.dependencies import read_login
+from ..base.errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
+from ..base.untrusted import sanitize
+from ..pki import chain
+from ..pki.certificates import is_signed_by
+from ..pki.endpoints import Endpoint, fetch_peer_chain
+from ..vault import auth
+from ..vault.client import VaultClient
+from ..vault.connection import Connection
+from ..vault.health import NodeHealth, read_health
+from ..vault.survey import Survey
+from . import names
+from .assessment_facts import Certificate, Cluster, Login, Mount, Unknown, Voters
+
+AUTOPILOT = "sys/storage/raft/autopilot/state"
+RECOVERY_ROLE = names.get_role_path(names.RECOVERY)
+_Fact = TypeVar("_Fact")
+
+
+def observe_cluster(connection: Connection, options: Mapping[str, Any], environ: Mapping[str, str]) -> Cluster:
+    """Return the facts. `options` are the login options, and a token is optional. Raises VaultConfigError for them."""
+    auth.validate(options, environ, required=False)
+    client = VaultClient(connection)
+    try:
+        health = read_health(client)
+    except VaultConfigError as error:
+        # An expired certificate is a result of the assessment.
+        health = NodeHealth(connection.url, reachable=False, problem=str(error))
+    cluster = _describe(health)
+    urls = [connection.url]
+    if not cluster.problem:
+        cluster = replace(cluster, generates_root=_generates_root(client))
+        try:
+            cluster = _read_with_login(cluster, client, options, environ)
+        finally:
+            client.logout()
+        leader = health.leader_address or connection.url
+        # Raft knows only the cluster port of a node. Nodes usually have the same API port as their leader.
+        hosts = cluster.voters.hosts if isinstance(cluster.voters, Voters) else ()
+        urls += [leader, *(f"{urlsplit(leader).scheme}://{_bracket(host)}:{_get_port(leader)}" for host in hosts)]
+    is_direct = not (connection.kubernetes or connection.resolve or client.uses_proxy)
+    return replace(
+        cluster,
+        is_local=is_direct and any(map(_is_local, set(urls))),
+        certificates=_read_certificates(urls, client, cluster.mounts)
+        if is_direct
+        else [Unknown("The connection uses a proxy or a port forward.")],
+    )
+
+
+def _describe(health: NodeHealth) -> Cluster:
+    problem = health.problem or health.replication_problem or ""
+    if not problem and not health.serving:
+        problem = f"{health.url} {'has no leader' if health.http_status == 429 else f'is {health.state}'}."
+    unknown, seal = Unknown("The cluster serves no requests."), health.seal or {}
+    return Cluster(
+        url=health.url,
+        problem=problem,
+        name=health.cluster_name or "",
+        id=health.cluster_id or "",
+        product=health.product or "",
+        version=health.version or "",
+        storage=health.storage_type or "",
+        seal=(seal.get("type") or "auto") if seal and health.initialized else Unknown("The seal status is not known."),
+        threshold=seal.get("threshold") or 0,
+        shares=seal.get("shares") or 0,
+        voters=unknown,
+        mounts=unknown,
+        login=unknown,
+        generates_root=unknown,
+    )
+
+
+def _read_with_login(
+    cluster: Cluster, client: VaultClient, options: Mapping[str, Any], environ: Mapping[str, str]
+) -> Cluster:
+    no_login = "There is no token."
+    if (options.get("auth_method") or "token") != "token" or auth.find_token(options, environ):
+        try:
+            auth.authenticate(client, options, environ)
+        except VaultAuthError as error:
+            no_login = str(error)
+
+    def read(reader: Callable[[Survey], _Fact], permission: str) -> _Fact | Unknown:
+        if not client.token:
+            return Unknown(no_login, permission)
+        try:
+            return reader(Survey(client))
+        except VaultPermissionError:
+            return Unknown("Permission denied.", permission)
+        except VaultAuthError:
+            return Unknown("The token is not valid.", permission)
+        except VaultError as error:
+            return Unknown(str(error))
+
+    login_permission = f"list on {RECOVERY_ROLE}/secret-id, update on {RECOVERY_ROLE}/secret-id-accessor/lookup"
+    mounts = read(_read_mounts, "read on sys/mounts, read on sys/auth")
+    lacks_mount = not isinstance(mounts, Unknown) and all(one.path != f"auth/{names.AUTH_MOUNT}/" for one in mounts)
+    return replace(
+        cluster,
+        voters=read(_read_voters, f"read on {AUTOPILOT}"),
+        mounts=mounts,
+        login=Login() if lacks_mount else read(_read_recovery_login, login_permission),
+    )
+
+
+def _read_voters(survey: Survey) -> Voters | Unknown:
+    state = survey.read(AUTOPILOT)
+    voters = {name: (state.get("servers") or {}).get(name) or {} for name in sorted(state.get("voters") or ())}
+    if not voters:
+        return Unknown("Autopilot reports no voters.")
+    return Voters(
+        [(voter.get("address") or "").rpartition(":")[0].strip("[]") for voter in voters.values()],
+        [name for name, voter in voters.items() if not voter.get("healthy")],
+    )
+
+
+def _read_mounts(survey: Survey) -> list[Mount]:
+    return [Mount(**sanitize(mount, dict.fromkeys(Mount._fields, str))) for mount in survey.mounts()]
+
+
+def _read_recovery_login(survey: Survey) -> Login:
+    try:
+        return Login(**read_login(survey, RECOVERY_ROLE))
+    except VaultApiError as error:
+        # The mount or the role does not exist.
+        if error.status in (400, 404):
+            return Login()
+        raise
+
+
+def _generates_root(client: VaultClient) -> bool | Unknown:
+    """Read the status of the root token generation without a token. The server's configuration decides this."""
+    try:
+        client.request("GET", "sys/generate-root/attempt")
+    except VaultError as error:
+        is_refused = isinstance(error, (VaultPermissionError, VaultAuthError)) or getattr(error, "status", 0) == 405
+        return False if is_refused else Unknown(str(error))
+    return True
+
+
+def _bracket(host: str) -> str:
+    return f"[{host}]" if ":" in host else host
+
+
+def _get_port(url: str) -> int:
+    with suppress(ValueError):
+        return urlsplit(url).port or 443
+    return 443
+
+
+def _is_local(url: str) -> bool:
+    """Return whether the host of a URL is this machine. Only then can a socket bind to its address."""
+    with suppress(OSError, ValueError):
+        family, kind, _protocol, _name, address = socket.getaddrinfo(urlsplit(url).hostname or "", 0)[0]
+        with socket.socket(family, kind) as probe:
+            probe.bind(address)
+            return True
+    return False
+
+
+def _read_certificates(
+    urls: Sequence[str], client: VaultClient, mounts: Sequence[Mount] | Unknown
+) -> list[Certificate | Unknown]:
+    server_name = client.connection.tls_server_name
+    endpoints = dict.fromkeys(
+        Endpoint(urlsplit(url).hostname or "", _get_port(url), server_name) for url in urls if url.startswith("https:")
+    )
+    if endpoints and chain.IMPORT_ERROR:
+        return [Unknown("A Python package is missing. Install it: pip install pyOpenSSL")]
+    issuers = mounts if isinstance(mounts, Unknown) else _read_issuers(Survey(client), mounts)
+    with ThreadPoolExecutor(max_workers=16) as pool:
+        return list(pool.map(partial(_read_certificate, issuers), endpoints))
+
+
+def _read_issuers(survey: Survey, mounts: Sequence[Mount]) -> dict[str, str] | Unknown:
+    """Return the mount of each CA certificate whose key is in this cluster. These paths need no permission."""
+    issuers = {}
+    try:
+        for path in (mount.path for mount in mounts if mount.type == "pki"):
+            ids = survey.keys(f"{path}issuers")
+            listed = survey.read(f"{path}issuers", list="true").get("key_info") or {} if ids else {}
+            # An issuer without a key is only an imported certificate.
+            for name in (name for name in ids if listed.get(name, {}).get("key_id") != ""):
+                issuers[str(survey.read(f"{path}issuer/{name}/json").get("certificate"))] = path
+    except VaultError as error:
+        return Unknown(str(error))
+    return issuers
+
+
+def _read_certificate(issuers: Mapping[str, str] | Unknown, endpoint: Endpoint) -> Certificate | Unknown:
+    from cryptography.hazmat.primitives.serialization import Encoding  # noqa: PLC0415 - optional
+    from OpenSSL import SSL  # noqa: PLC0415
+
+    try:
+        presented = fetch_peer_chain(endpoint, 3.0)
+        start, end = presented[0].not_valid_before_utc, min(one.not_valid_after_utc for one in presented)
+    except (OSError, ValueError, IndexError, SSL.Error) as error:
+        return Unknown(f"Cannot read the certificate of {endpoint.name}: {str(error) or type(error).__name__}.")
+    pem = presented[0].public_bytes(Encoding.PEM).decode()
+    mount = (
+        issuers
+        if isinstance(issuers, Unknown)
+        else next((path for issuer, path in issuers.items() if is_signed_by(pem, issuer)), "")
+    )
+    return Certificate(endpoint.name, start.timestamp(), end.timestamp(), mount)

@@ -1,0 +1,123 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Write the commands that an assessment recommends, with the user's values. No command has a secret."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+from urllib.parse import quote
+
+from ..vault.products import OPENBAO
+from .assessment_facts import Backups, Cluster, Lock
+from .assessment_stores import KEY_ARN, locate_escrow
+
+COLLECTION = "custodes.security_dr"
+LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}
+_SCHEMES = {"s3": "s3", "gcs": "gs", "azure": "az"}
+
+
+def format_store(options: Mapping[str, Any]) -> str:
+    """Return a store as the URL or the path that `parse_store` reads."""
+    if options["type"] == "filesystem":
+        return str(options["path"])
+    place = ("type", "bucket", "container", "prefix")
+    query = "&".join(f"{name}={quote(str(value), ':/')}" for name, value in options.items() if name not in place)
+    url = f"{_SCHEMES[options['type']]}://{options.get('bucket') or options['container']}/{options.get('prefix', '')}"
+    return url.rstrip("/") + (f"?{query}" if query else "")
+
+
+def _playbooks(*names: str, inventory: Sequence[str] = (), **variables: str) -> str:
+    words = ["ansible-playbook", *(word for source in inventory for word in ("-i", source))]
+    words += [f"{COLLECTION}.{name}" for name in names]
+    for name, value in variables.items():
+        # Ansible splits NAME=VALUE at spaces, and reads quotes and backslashes in it.
+        words += ["-e", json.dumps({name: value}) if re.search(r"[\s'\"\\]", value) else f"{name}={value}"]
+    return shlex.join(words)
+
+
+@dataclass(frozen=True)
+class Fixes:
+    """The commands for one cluster. A word in capitals stands for a value that the assessment was not given.
+
+    Attributes:
+        store: options of the first store, or None.
+        inventory: the inventory files of this run.
+        rpo: the objective in seconds if the user has set one.
+    """
+
+    cluster: Cluster
+    store: Mapping[str, Any] | None
+    inventory: Sequence[str] = ()
+    rpo: float | None = None
+
+    @property
+    def _new_store(self) -> dict[str, Any]:
+        return {"type": "s3", "bucket": "BUCKET", "prefix": re.sub(r"[^\w-]", "", self.cluster.name) or "vault"}
+
+    @property
+    def address(self) -> str:
+        """The address of the cluster, quoted for a shell."""
+        return shlex.quote(self.cluster.url)
+
+    def cli(self, arguments: str) -> str:
+        """Return a command of the product's own client."""
+        return f"{'bao' if self.cluster.product == OPENBAO else 'vault'} {arguments}"
+
+    def assess(self, **options: str) -> str:
+        """Return the assessment with a store."""
+        return _playbooks("assess_vault", vault_store=format_store({**(self.store or self._new_store), **options}))
+
+    def log_in(self) -> str:
+        """Return the login with which an assessment sees more."""
+        return self.cli(f"login -address={self.address}")
+
+    def protect(self, store: Mapping[str, Any] | None = None) -> str:
+        """Return the playbook that takes and proves snapshots."""
+        variables = {"vault_store": format_store(store or self.store or self._new_store)}
+        variables |= {"vault_rpo": f"{self.rpo:.0f}s"} if self.rpo else {}
+        return _playbooks("protect_vault", inventory=self.inventory or ["inventory"], **variables)
+
+    def protect_elsewhere(self, **options: Any) -> str:
+        """Return `protect` for a bucket that the user has to name."""
+        return self.protect({**self._new_store, **options})
+
+    def lock(self, backups: Backups) -> str:
+        """Return the command after which new snapshots are locked."""
+        options = backups.options
+        if options["type"] == "filesystem":
+            return self.protect_elsewhere(**LOCK)
+        protect = self.protect({**options, **LOCK})
+        if not isinstance(backups.lock, Lock) or backups.lock.is_available or backups.lock.mode:
+            return protect
+        flags = [
+            f"--{name.replace('_', '-')}={options[name]}" for name in ("endpoint_url", "profile") if name in options
+        ]
+        settings = {
+            "put-bucket-versioning": "--versioning-configuration=Status=Enabled",
+            "put-object-lock-configuration": "--object-lock-configuration=ObjectLockEnabled=Enabled",
+        }
+        steps = [
+            ["aws", "s3api", name, f"--bucket={options['bucket']}", flag, *flags] for name, flag in settings.items()
+        ]
+        return " && ".join([*map(shlex.join, steps), protect])
+
+    def escrow(self, key_id: str) -> str:
+        """Return the playbooks that take a snapshot, and make an escrow snapshot of it."""
+        arn = KEY_ARN.fullmatch(key_id)
+        command = _playbooks(
+            "snapshot_vault",
+            "escrow_vault_snapshot",
+            vault_snapshot_nodes=self.cluster.url,
+            vault_snapshot_dest="./vault-snapshots/",
+            vault_escrow_snapshot="./vault-snapshots/",
+            vault_escrow_stores=format_store(locate_escrow(self.store or self._new_store)),
+            **({} if self.cluster.seal == "auto" else {"vault_escrow_seal_type": str(self.cluster.seal)}),
+            **({"vault_escrow_seal": f"region={arn['region']},kms_key_id={key_id}"} if arn else {}),
+        )
+        return command if arn else f"{command} -e @SEAL.yml"

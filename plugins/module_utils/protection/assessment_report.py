@@ -1,0 +1,118 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Show an assessment as a table for the terminal, and write it as a page and as JSON."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+from ..base.files import new_file, write_json
+from ..base.page import Page
+from ..base.text import escape_line
+from .assessment import FAILS, SOME, SURVIVES, UNKNOWN, VERDICTS, format_age
+
+WIDTH = 100
+NAME = "vault-assessment"
+STYLES = {SURVIVES: "passed", UNKNOWN: "aborted", FAILS: "failed"}
+
+
+def describe_risk(disaster: Mapping[str, Any]) -> str:
+    """Return the data at risk as text."""
+    risk = disaster["data_at_risk"]
+    return f"last {format_age(disaster['seconds_at_risk'])}" if risk == SOME else str(risk)
+
+
+def describe_cluster(assessment: Mapping[str, Any]) -> str:
+    """Return the name, the address and the known properties of the cluster."""
+    cluster = assessment["cluster"]
+    details = [f"{cluster['product']} {cluster['version']}".strip()]
+    details += [f"{cluster[name]} {name}" for name in ("storage", "seal") if cluster[name]]
+    return ", ".join(filter(None, [cluster["name"], cluster["url"], *details]))
+
+
+def summarize(assessment: Mapping[str, Any]) -> str:
+    """Return the number of disasters with each verdict."""
+    verdicts = [disaster["verdict"] for disaster in assessment["disasters"]]
+    return ", ".join(f"{verdict}: {verdicts.count(verdict)}" for verdict in VERDICTS)
+
+
+def number_fixes(assessment: Mapping[str, Any]) -> dict[str, int]:
+    """Return a number for each command. One command often fixes several rows."""
+    commands = dict.fromkeys(one["fix"] for one in (*assessment["disasters"], *assessment["findings"]) if one["fix"])
+    return {command: number for number, command in enumerate(commands, 1)}
+
+
+def format_table(assessment: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yield each line with its verdict, or with "". A command is never wrapped, so that it can be pasted."""
+
+    def wrap(text: str, first: str = "    ") -> Iterator[tuple[str, str]]:
+        lines = textwrap.wrap(
+            escape_line(text),
+            WIDTH,
+            initial_indent=first,
+            subsequent_indent=" " * len(first),
+            break_long_words=False,
+            break_on_hyphens=False,
+        )
+        return ((line, "") for line in lines)
+
+    def row(*cells: str) -> str:
+        return "{:<37} {:<9} {:<13} {}".format(*cells).rstrip()
+
+    fixes = {command: f"[{number}]" for command, number in number_fixes(assessment).items()}
+    yield from wrap(describe_cluster(assessment), "")
+    yield from wrap(assessment["cluster"]["problem"], "")
+    yield f"\n{row('DISASTER', 'VERDICT', 'DATA AT RISK', 'FIX')}", ""
+    for one in assessment["disasters"]:
+        yield row(one["title"], one["verdict"], describe_risk(one), fixes.get(one["fix"], "")), one["verdict"]
+        yield from wrap(one["why"])
+    if assessment["findings"]:
+        yield "\nFINDINGS", ""
+    for one in assessment["findings"]:
+        yield from wrap(
+            f"{'' if one['checked'] else 'Not checked: '}{one['message']} {fixes.get(one['fix'], '')}", "  - "
+        )
+    if fixes:
+        yield "\nFIXES (replace the words in capitals)", ""
+    for command, number in fixes.items():
+        yield f"{number} {escape_line(command)}", ""
+    yield f"\n{summarize(assessment)}", ""
+
+
+def render_page(assessment: Mapping[str, Any]) -> str:
+    """Return the page."""
+    page = Page(Path(__file__).with_name("assessment.html.j2"), risk=describe_risk, age=format_age)
+    return page.render(
+        f"What would {assessment['cluster']['name'] or 'this cluster'} survive?",
+        assessment=assessment,
+        cluster=describe_cluster(assessment),
+        summary=summarize(assessment),
+        fixes=number_fixes(assessment),
+        styles=STYLES,
+        worst=max((one["verdict"] for one in assessment["disasters"]), key=VERDICTS.index),
+    )
+
+
+def write_files(assessment: Mapping[str, Any], directory: Path) -> list[Path]:
+    """Write the page and the JSON, and return their paths. Raises FileError."""
+    page, record = directory / f"{NAME}.html", directory / f"{NAME}.json"
+    with new_file(page) as file:
+        file.write(render_page(assessment).encode())
+    write_json(record, dict(assessment))
+    return [page, record]
+
+
+def find_failure(assessment: Mapping[str, Any], fail_on: str) -> str:
+    """Return the reason to fail a run in CI, or "". `fail_on` is ``never``, or the best verdict that fails it."""
+    if fail_on not in VERDICTS:
+        return ""
+    # Otherwise, a wrong address would pass: it makes every verdict unknown.
+    if problem := assessment["cluster"]["problem"]:
+        return f"Cannot assess the cluster: {problem}"
+    refused = VERDICTS[VERDICTS.index(fail_on) :]
+    rows = [f"{one['title']}: {one['verdict']}." for one in assessment["disasters"] if one["verdict"] in refused]
+    return " ".join(["The assessment did not pass.", *rows]) if rows else ""

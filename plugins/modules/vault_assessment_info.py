@@ -1,0 +1,93 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Assess which disasters a cluster would survive."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: vault_assessment_info
+short_description: Assess which disasters a cluster would survive
+version_added: 1.1.0
+description:
+  - Reads the state of a cluster and of its snapshot stores, and returns a verdict for each disaster.
+    C(docs/reference/assessment.md) states what each verdict rests on.
+  - A token and stores are optional. A fact that the module cannot read makes a verdict unknown.
+author: the custodes.security_dr authors (@custodes)
+requirements:
+  - pyOpenSSL (Python library), to check the certificates of the listeners
+extends_documentation_fragment:
+  - custodes.security_dr.connection
+  - custodes.security_dr.auth
+  - custodes.security_dr.store
+  - custodes.security_dr.attributes.info
+options:
+  stores:
+    required: false
+  rpo:
+    description:
+      - Maximum age of the newest snapshot in seconds, or a duration such as V(30m). By default, it is 26 hours.
+    type: raw
+  inventory:
+    description:
+      - Inventory sources for the recommended commands.
+    type: list
+    elements: str
+    default: []
+"""
+
+EXAMPLES = r"""
+- name: Assess the cluster
+  custodes.security_dr.vault_assessment_info:
+    url: https://vault.example.com:8200
+    stores: [s3://example-vault-snapshots/prod]
+    rpo: 30m
+  register: result
+"""
+
+RETURN = r"""
+assessment:
+  description: The assessment, in the format that C(docs/reference/assessment.md) describes.
+  returned: success
+  type: dict
+  sample:
+    format: 1
+    disasters: [{id: node_lost, verdict: survives, data_at_risk: none}]
+    findings: []
+"""
+
+import os
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule(
+        {
+            "stores": {**STORES_SPEC["stores"], "required": False},
+            "rpo": {"type": SECONDS},
+            "inventory": {"type": "list", "elements": "str", "default": []},
+        }
+    )
+
+    def action() -> dict[str, object]:
+        options = module.params
+        if options["rpo"] is not None and options["rpo"] <= 0:
+            raise ConfigError("Cannot use rpo: it must be longer than 0 seconds. Use a duration such as 30m.")
+        stores, rpo, inventory = options["stores"] or [], options["rpo"], options["inventory"]
+        return {
+            "changed": False,
+            "assessment": assess(module.connection(), options, os.environ, stores, rpo, inventory),
+        }
+
+    module.run(action)
+
+
+if __name__ == "__main__":
+    main()
