@@ -22,6 +22,7 @@ from ..base.errors import CaError, KubernetesError
 from ..base.redaction import HIDDEN
 from ..base.untrusted import DataError, check_encoding, estimate_memory, join_chunks, limit_chunks, load_json
 from .deadline import finish_in_time
+from .tls import prepare_ca_file, prepare_client_file
 
 try:
     import urllib3
@@ -188,6 +189,9 @@ def connect(options: Mapping[str, Any]) -> KubernetesApi:
     for option, name in _SETTINGS.items():
         if options[option] is not None:
             setattr(settings, name, options[option])
+    settings.ssl_ca_cert = prepare_ca_file(settings.ssl_ca_cert)
+    settings.cert_file = settings.cert_file and prepare_client_file(settings.cert_file)
+    settings.key_file = settings.key_file and prepare_client_file(settings.key_file, is_key=True)
 
     def authorization() -> Optional[str]:
         if options["api_key"]:

@@ -11,13 +11,17 @@ from __future__ import annotations
 import os
 import re
 import ssl
+from contextlib import ExitStack
 from functools import cache
 from typing import IO
 
+from ..base.errors import ConfigError
 from ..base.files import read_regular
 from ..base.text_files import decode_certificates
 from ..base.untrusted import MAX_BYTES
 
+_MEMORY_FILES = ExitStack()
+"""They stay open until the process ends, because each new connection reads them."""
 _EXPLANATIONS = {
     ("has expired",): "the server's certificate has expired. Renew it.",
     ("not yet valid",): "the server's certificate is not valid yet. Compare the clocks of both hosts.",
@@ -53,14 +57,41 @@ def find_system_trust_store() -> str | bool:
 
 def prepare_ca_file(path: str | None) -> str | None:
     """Return the path for a library that lets OpenSSL read the CA file: a temporary copy, if OpenSSL needs one."""
+    pem = _convert(path)
+    return _keep_copy(pem).name if pem else path
+
+
+def prepare_client_file(path: str, *, is_key: bool = False) -> str:
+    """Return the path of a client certificate or key for OpenSSL. A copy exists only in memory. Raises ConfigError."""
+    pem = _convert(path, is_key)
+    try:
+        return _keep_in_memory(pem) if pem else path
+    except OSError as error:
+        raise ConfigError(
+            f"Cannot use {path}: OpenSSL cannot read its encoding, and the conversion in memory failed "
+            f"({error.strerror}). Save the file as PEM in UTF-8, without a byte order mark and without indentation."
+        ) from error
+
+
+def _convert(path: str | None, is_key: bool = False) -> bytes | None:
+    """Return the content of a file as plain PEM, or None if OpenSSL gets the file itself."""
     try:
         data = read_regular(path, MAX_BYTES) if path else b""
     except OSError:
         # The library reads a directory itself, and reports any other problem.
-        return path
+        return None
+    if is_key and data.startswith(b"\x30\x82"):  # A key in DER would be labeled as a certificate.
+        return None
     pem = decode_certificates(data).encode()
     readable = re.findall(rb"(?m)^-----BEGIN [^\r\n]*\r?$", data)
-    return path if len(readable) >= pem.count(b"-----BEGIN ") else _keep_copy(pem).name
+    return None if len(readable) >= pem.count(b"-----BEGIN ") else pem
+
+
+@cache
+def _keep_in_memory(pem: bytes) -> str:
+    from ..base.memory_files import write_to_memory  # noqa: PLC0415 - few files need a copy
+
+    return f"/proc/self/fd/{write_to_memory(_MEMORY_FILES, pem)}"
 
 
 @cache

@@ -9,7 +9,6 @@ there. Of the host, it sees only the programs, the libraries and the CA certific
 
 from __future__ import annotations
 
-import ctypes
 import os
 import shutil
 import socket
@@ -18,6 +17,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from ..base.errors import RestoredNodeError
+from ..base.memory_files import write_to_memory
 from ..base.paths import make_directory, open_private_directory
 from .network import NO_NAMESPACES, Address, Network, drain, parse_address, serve
 
@@ -31,7 +31,6 @@ SYSTEM_PATHS = (
     "/etc/pki/ca-trust",
 )
 _MAX_SINKS = 32
-_MFD_CLOEXEC = 1
 
 
 class Sandbox:
@@ -124,15 +123,3 @@ class NoSandbox:
         handles = [write_to_memory(self._stack, content) for content in configs.values()]
         options = [f"-config=/proc/self/fd/{handle}" for handle in handles]
         return ["setpriv", "--pdeathsig", "KILL", binary, "server", *options], handles
-
-
-def write_to_memory(stack: ExitStack, content: bytes) -> int:
-    """Return the descriptor of an anonymous file with this content. It is closed with `stack`."""
-    # Portable builds of Python, such as that of conda-forge, have no os.memfd_create.
-    descriptor = ctypes.CDLL(None, use_errno=True).memfd_create(b"config", _MFD_CLOEXEC)
-    if descriptor < 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-    file = stack.enter_context(os.fdopen(descriptor, "wb"))
-    file.write(content)
-    file.seek(0)
-    return file.fileno()

@@ -34,6 +34,7 @@ from ..base.errors import (
 )
 from ..base.untrusted import DataError, limit_response, restrict_session
 from ..net.deadline import convert_parser_errors, finish_in_time, require_progress
+from ..net.tls import prepare_client_file
 from .connection import Connection
 from .failures import (
     check_raft,
@@ -143,7 +144,8 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         session.trust_env = False
         restrict_session(session)
         session.verify = connection.verify
-        session.cert = connection.client_cert
+        pair = connection.client_cert
+        session.cert = pair and (prepare_client_file(pair[0]), prepare_client_file(pair[1], is_key=True))
         self.route = Route(connection)
         self.route.configure(session)
         proxies = connection.proxies if self.route.is_direct else {}
