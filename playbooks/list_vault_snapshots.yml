@@ -4,7 +4,7 @@
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e @recovery.yml --ask-vault-pass
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e vault_recovery_snapshot=/var/backups/vault/
 #
-# vault_recovery_store, vault_recovery_snapshot  Snapshot store, or path to a snapshot directory. Same as in recover_vault.
+# vault_recovery_store, vault_recovery_snapshot  Same as in recover_vault. A URL or a path selects its own store.
 # vault_snapshot_list_limit  Maximum number of snapshots to list. Default: 35.
 # vault_snapshot_list_json  Set to true to print JSON with the manifests instead of the table.
 
@@ -26,24 +26,17 @@
   gather_facts: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    __vault_snapshot_place: "{{ vault_recovery_snapshot | default('') }}"
-    __vault_snapshot_directory: >-
-      {{ __vault_snapshot_place | custodes.security_dr.controller_path if '/' in __vault_snapshot_place and '://' not in __vault_snapshot_place else '' }}
-    __vault_snapshot_named: "{{ __vault_snapshot_directory or (__vault_snapshot_place if '://' in __vault_snapshot_place else '') }}"
     __vault_snapshot_configured: >-
       {{ vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
       + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true) }}
-    __vault_snapshot_listed: "{{ __vault_snapshot_named | custodes.security_dr.stores('vault_recovery_snapshot') or __vault_snapshot_configured }}"
+    __vault_snapshot_listed: >-
+      {{ (vault_recovery_snapshot | default('')
+      | custodes.security_dr.snapshot_source('vault_recovery_snapshot', __vault_snapshot_configured, controller=true)).stores }}
   tasks:
     - name: Fail if no store or directory is set
       ansible.builtin.fail:
         msg: "Cannot list snapshots: set vault_recovery_store, or set vault_recovery_snapshot to the path of a directory, such as ./snapshots/."
       when: __vault_snapshot_listed | length == 0
-
-    - name: Fail if the directory does not exist
-      ansible.builtin.fail:
-        msg: "Cannot list snapshots: {{ __vault_snapshot_directory }} is not a directory that you can open. Correct vault_recovery_snapshot."
-      when: __vault_snapshot_directory | length > 0 and __vault_snapshot_directory is not directory
 
     - name: Read the list of snapshots and their manifests
       custodes.security_dr.vault_snapshot_store_info:

@@ -10,7 +10,7 @@
 # vault_ask_token  Set to true to prompt for the token, as a recovery kit does.
 # vault_secrets_store  Snapshot store, such as s3://BUCKET/prod. Defaults to vault_recovery_store.
 # vault_secrets_node  Options of the restored node, such as seal_options and restored_role_id. Without a login, the playbook asks for key shares.
-# vault_secrets_snapshot  latest, previous, a name or a time. Defaults to the newest snapshot before vault_secrets_since, or to latest.
+# vault_secrets_snapshot  latest, previous, a name, a time, a URL or a path. Defaults to the newest snapshot before vault_secrets_since, or to latest.
 # vault_secrets_since  Leave out the changes before this time, such as 2026-11-24T14:00:00Z.
 # vault_secrets_only_missing  Set to true to restore only deleted objects.
 # vault_secrets_allow_other_cluster  Set to true to accept a snapshot of another cluster.
@@ -36,9 +36,13 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    __vault_secrets_stores: >-
+    __vault_secrets_configured: >-
       {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=inventory_hostname == 'localhost')
       or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=inventory_hostname == 'localhost') }}
+    __vault_secrets_source: >-
+      {{ vault_secrets_snapshot | default(vault_secrets_since) | default('latest')
+      | custodes.security_dr.snapshot_source('vault_secrets_snapshot', __vault_secrets_configured, controller=inventory_hostname == 'localhost') }}
+    __vault_secrets_stores: "{{ __vault_secrets_source.stores }}"
     __vault_secrets_node: "{{ vault_secrets_node | default({}) }}"
     __vault_secrets_directory: >-
       {{ vault_secrets_directory | default('~/vault-secrets-recovery') | custodes.security_dr.controller_path if inventory_hostname == 'localhost'
@@ -85,7 +89,7 @@
     - name: Compare the snapshot with the live cluster
       custodes.security_dr.vault_secrets_compare:
         stores: "{{ __vault_secrets_stores }}"
-        snapshot: "{{ vault_secrets_snapshot | default(vault_secrets_since) | default('latest') }}"
+        snapshot: "{{ __vault_secrets_source.snapshot }}"
         paths: "{{ [vault_secrets_paths] | flatten }}"
         since: "{{ vault_secrets_since | default(omit) }}"
         only_missing: "{{ vault_secrets_only_missing | default(false) }}"

@@ -22,11 +22,12 @@ options:
   old:
     description:
       - The earlier snapshot. V(previous), a snapshot name, or a time that selects the newest snapshot before it.
+      - A URL or an absolute path selects its own store. It gets the credentials of a similar store in O(stores).
     type: str
     default: previous
   new:
     description:
-      - The later snapshot. V(latest), a snapshot name, or a time.
+      - The later snapshot. V(latest), a snapshot name, a time, a URL or an absolute path.
     type: str
     default: latest
   depth:
@@ -90,6 +91,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import diff
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NODE_SPEC, NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
@@ -99,19 +101,20 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.works
     workspace,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC, find_source
 
 
 def _compare(module: SecurityDrModule) -> Mapping[str, Any]:
     options = module.params
-    stores, names = [open_store(store) for store in options["stores"]], (options["old"], options["new"])
+    (before, old), (after, new) = (find_source(options[name], name, options["stores"]) for name in ("old", "new"))
+    if not before and not after:
+        raise StoreError("Cannot compare snapshots: set vault_recovery_store or vault_secrets_store (option stores).")
+    sources = [([*map(open_store, before or after)], old), ([*map(open_store, after or before)], new)]
     if options["depth"] == "objects":
         module.need_hvac()
-        return compare_snapshots(
-            stores, names, NodeOptions.from_options(options), Selection(options["paths"]), os.environ
-        )
+        return compare_snapshots(sources, NodeOptions.from_options(options), Selection(options["paths"]), os.environ)
     with workspace(Path(options["work_directory"] or get_default_directory())) as directory:
-        return diff.compare(stores, names, directory)
+        return diff.compare(sources, directory)
 
 
 def main() -> None:

@@ -303,6 +303,8 @@ def test_playbooks_take_list_and_compare_snapshots(cluster: VaultCluster, tmp_pa
         "vault_snapshot_dest": str(store),
         "vault_recovery_store": {"type": "filesystem", "path": str(store)},
         "vault_secrets_node": {"work_directory": str(tmp_path / "work")},
+        "vault_recovery_snapshot": "2026-12-01/node.snap",
+        "vault_diff_old": f"file://{old}",
     }
     playbook = Playbook(variables, tmp_path / "run", None, "playbooks/diff_vault_snapshots.yml")
     run = playbook.run("playbooks/snapshot_vault.yml", "playbooks/list_vault_snapshots.yml")

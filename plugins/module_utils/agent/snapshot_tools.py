@@ -95,8 +95,10 @@ def _fetch(stores: Sequence[Store], options: Any) -> Result:
 
 
 def _diff(stores: Sequence[Store], options: Any) -> Result:
+    # Snapshots at two URLs may have the same name.
+    searched = [stores[:1], stores[1:]] if options.has_two_places else [stores, stores]
     with _make_work_directory(options.dest) as directory:
-        result = diff.compare(stores, options.names or [PREVIOUS, LATEST], directory)
+        result = diff.compare(list(zip(searched, options.names or [PREVIOUS, LATEST])), directory)
     lines = [" to ".join(result["snapshots"]), *result.pop("table")]
     return {**result, "ok": True}, lines
 
@@ -128,6 +130,7 @@ def _read_stores(options: Any, environ: Mapping[str, str]) -> list[dict[str, Any
         if is_url(name):
             store, options.names[number] = locate_snapshot(name, "the snapshot", items)
             located += [] if store in located else [store]
+    options.has_two_places = len(located) == 2
     return located or items
 
 

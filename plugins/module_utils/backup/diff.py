@@ -112,10 +112,13 @@ def classify(key: str, mounts: Mapping[str, str]) -> tuple[str, str]:
     return kind, f"{namespace}{mount}{'users/' * (kind == 'user')}{parts.get('name', '')}"
 
 
-def compare(stores: Sequence[Store], names: Sequence[str], directory: Path) -> dict[str, Any]:
-    """Download two snapshots to a directory, and return their differences. Raises SnapshotError and FileError."""
+def compare(sources: Sequence[tuple[Sequence[Store], str]], directory: Path) -> dict[str, Any]:
+    """Download two snapshots, each by its stores and name, and return their differences.
+
+    Raises SnapshotError and FileError.
+    """
     now = datetime.now(timezone.utc)
-    old, new = (fetch(stores, name, directory / f"{number}.snap", 1, now) for number, name in enumerate(names))
+    old, new = (fetch(*source, directory / f"{number}.snap", 1, now) for number, source in enumerate(sources))
     mounts = {
         mount["uuid"]: mount["path"]
         for snapshot in (old, new)

@@ -286,12 +286,12 @@ def _summarize(rows: list[dict[str, Any]], skipped: list[str], untried: int, rec
 
 
 def compare_snapshots(
-    stores: Sequence[Store], names: Sequence[str], node: NodeOptions, selection: Selection, environ: Mapping[str, str]
+    sources: Sequence[tuple[Sequence[Store], str]], node: NodeOptions, selection: Selection, environ: Mapping[str, str]
 ) -> dict[str, Any]:
     """Restore two snapshots one after the other, and compare their objects. Raises CustodesError."""
-    with workspace(node.directory) as work, restored_node(node, download(stores, names[0], work), environ) as first:
+    with workspace(node.directory) as work, restored_node(node, download(*sources[0], work), environ) as first:
         old = secrets_compare.Recording(Cluster(first.client), selection)
-    with workspace(node.directory) as work, restored_node(node, download(stores, names[1], work), environ) as second:
+    with workspace(node.directory) as work, restored_node(node, download(*sources[1], work), environ) as second:
         results = secrets_compare.compare(old, Cluster(second.client), selection)
         counts, differences = secrets_compare.summarize(
             (one._replace(grants_access=False) for one in results), selection

@@ -110,7 +110,7 @@ def test_every_consumer_takes_the_newest(make_store, tmp_path, name):
         assert (result.path.parent, result.path.read_bytes(), result.changed) == (tmp_path, days_ago(1), changed)
         assert (result.manifest, result.copy.entry.taken_at, result.rejected) == (None, NOW - DAY, [])
     assert _find_newest([store]) == name
-    assert compare([store], ["previous", "latest"], tmp_path)["snapshots"] == ["z.snap", name]
+    assert compare([([store], "previous"), ([store], "latest")], tmp_path)["snapshots"] == ["z.snap", name]
     assert snapshot_tools._verify([store], SimpleNamespace(names=[name], dest=str(tmp_path)))[0]["ok"]
     if isinstance(store, FilesystemStore):
         assert find(tmp_path / "store", 1, NOW).path == tmp_path / "store" / name

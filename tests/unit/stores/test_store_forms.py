@@ -5,8 +5,10 @@
 
 import argparse
 import io
+import json
 
 import pytest
+from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_tools
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
@@ -14,9 +16,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settin
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
     ACCOUNT_VARIABLES,
+    find_source,
     parse_store,
     parse_stores,
 )
+from ansible_collections.custodes.security_dr.plugins.modules import vault_snapshot_diff_info
 from lab import archives
 
 S3 = {"type": "s3", "bucket": "b-1", "prefix": "prod/eu"}
@@ -151,3 +155,47 @@ def test_the_agent_fetches_from_a_url(tmp_path, monkeypatch, arguments):
     options = parser.parse_args(["fetch", *words, "--dest", f"{tmp_path}/out/", "--config", f"{tmp_path}/none"])
     assert snapshot_tools.run(options, {}, io.StringIO()) == 0
     assert (tmp_path / "out" / "a.snap").read_bytes() == archive
+
+
+@pytest.mark.parametrize(
+    ("text", "place", "snapshot"),
+    [
+        ("latest", "prod", "latest"),
+        ("2026-12-01/node.snap", "prod", "2026-12-01/node.snap"),
+        ("s3://b/other", "other", "latest"),
+        ("s3://b/prod/2026-12-01/node.snap", "prod/2026-12-01", "node.snap"),
+        ("s3://b/prod/node.snap.3.gz", "prod", "node.snap.3.gz"),
+        ("./here", "here", "latest"),
+        ("./here/backup", "here", "backup"),
+        ("file://./here/backup", "here", "backup"),
+    ],
+)
+def test_only_a_url_or_a_path_brings_its_own_store(tmp_path, text, place, snapshot):
+    (tmp_path / "here").mkdir()
+    (tmp_path / "here/backup").touch()
+    known = [{"type": "s3", "bucket": "b", "prefix": "prod", "profile": "p"}]
+    store = {"type": "filesystem", "path": str(tmp_path / place)} if place == "here" else {**known[0], "prefix": place}
+    assert find_source(text, "variable", known, lambda path: str(tmp_path / path)) == ([store], snapshot)
+
+
+@pytest.mark.parametrize("program", ["module", "agent"])
+def test_diff_keeps_two_urls_with_the_same_name_apart(tmp_path, program, monkeypatch, capsys):
+    for day in ("2026-12-01", "2026-12-02"):
+        (tmp_path / day).mkdir()
+    old, new = (f"file://{tmp_path}/2026-12-0{day}/node.snap" for day in (1, 2))
+    found = []
+
+    def compare(sources, _directory):
+        found.extend(([store.label[-10:] for store in stores], name) for stores, name in sources)
+        return {"snapshots": [], "table": []}
+
+    monkeypatch.setattr(snapshot_tools.diff, "compare", compare)
+    if program == "module":
+        options = {"stores": [], "old": old, "new": new, "work_directory": str(tmp_path / "work")}
+        with patch_module_args(options), pytest.raises(SystemExit):
+            vault_snapshot_diff_info.main()
+        assert "msg" not in json.loads(capsys.readouterr().out)
+    else:
+        options = argparse.Namespace(names=[old, new], store=[], config="", identity=None, dest=str(tmp_path))
+        snapshot_tools._diff(snapshot_tools._open_stores(options, {}), options)
+    assert found == [(["2026-12-01"], "node.snap"), (["2026-12-02"], "node.snap")]
