@@ -21,6 +21,7 @@ from typing import Any, NamedTuple, Optional
 from ..base.errors import ServiceError
 from ..base.files import explain
 from ..base.install import build_diff
+from ..base.journal import read_last_run
 from ..base.owned_files import Content, put
 from ..base.paths import (
     discard_tree,
@@ -68,7 +69,6 @@ PURGE_PATTERNS = {
     "log_directory": ("alerts.log*", "degraded-mode.log*", ".*.partial"),
 }
 """Files that a purge deletes in these directories. Other files there are kept."""
-JOURNAL_LINES = 20
 
 _PROPERTIES = ("Id", "LoadState", "ActiveState", "UnitFileState", "NeedDaemonReload", "Result")
 
@@ -417,11 +417,7 @@ class Service:
 
     def _describe_failure(self, err: str, report: Optional[Mapping[str, Any]]) -> str:
         service = self.desired.service
-        run = self._run(["systemctl", "show", "--property=InvocationID", "--value", service], {})[1].strip()
-        # The first field marks the lines of this run's processes, and the second one systemd's lines about the run.
-        matches = [f"_SYSTEMD_INVOCATION_ID={run}", "+", f"INVOCATION_ID={run}"]
-        arguments = [f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager", *matches]
-        journal = self._run(["journalctl", *arguments], {})[1].strip()
+        journal = read_last_run(self._run, service)
         problem = str((report or {}).get("problem") or "").strip()
         output = problem or err.strip() or "The run wrote no report."
         return (

@@ -27,6 +27,7 @@ from ..base.install import (
     roll_back,
     validation_directory,
 )
+from ..base.journal import read_last_run
 from ..base.owned_files import Change, Content, put
 from ..base.paths import make_directory
 from ..base.untrusted import MAX_BYTES
@@ -270,10 +271,9 @@ class Installation:
             if self._ready() and self._systemctl("show", "--property=ActiveState", self._service).endswith("=active"):
                 return
             self._sleep(POLL_SECONDS)
-        _code, output = self._run(["journalctl", "--no-pager", "-o", "cat", "-n", "20", "-u", self._service], {})
         raise LogsError(
             f"{self._service} was restarted, but does not serve metrics for both outputs after "
-            f"{STARTUP_TIMEOUT:g} seconds. Its journal ends with: {output.strip()[-1000:]}"
+            f"{STARTUP_TIMEOUT:g} seconds. Its journal ends with: {read_last_run(self._run, self._service)[-1000:]}"
         )
 
     def _reload(self, changes: Sequence[Change]) -> None:

@@ -75,6 +75,8 @@ class Host:
                 "UnitFileState": "enabled",
                 "ActiveEnterTimestampMonotonic": start_time,
             }
+        if "--property=InvocationID" in command:
+            return 0, "this-run\n"
         if command[1] == "show":
             return 0, "\n".join(f"{name}={value}" for name, value in self.state.items() if name in command[2])
         return 0, ""
@@ -206,6 +208,8 @@ def test_a_configuration_that_does_not_start_is_rolled_back(host: Host) -> None:
     assert "previous files were restored, and the service was restarted with them" in str(raised.value)
     assert host.files() == before
     assert host.list_subcommands("systemctl").count("restart") == 2
+    journal = next(command for command in host.commands if command[0] == "journalctl")
+    assert "_SYSTEMD_INVOCATION_ID=this-run" in journal
 
 
 @pytest.mark.parametrize("fails", [{"restart"}, {"enable"}, set()])
