@@ -23,6 +23,7 @@ class Code(Enum):
     KEY_SHARE_REFUSED = "key_share_refused"
     LOGIN_REFUSED = "login_refused"
     MISSED_KEYS = "missed_keys"
+    NOT_PROCESSED = "not_processed"
     NOT_RAFT = "not_raft"
     NOT_RESTORED = "not_restored"
     NOT_SERVING = "not_serving"
@@ -30,6 +31,7 @@ class Code(Enum):
     REMOVED = "removed"
     SEAL_FAILED = "seal_failed"
     SERVER_ERROR = "server_error"
+    WRITE_CONFLICT = "write_conflict"
 
 
 class CustodesError(Exception):

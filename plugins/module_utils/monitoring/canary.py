@@ -14,6 +14,7 @@ from typing import Any, Optional
 
 from ..base import textfile
 from ..base.errors import (
+    Code,
     ConfigError,
     CustodesError,
     FileError,
@@ -207,9 +208,7 @@ class Run:
 
 def _was_not_processed(error: CustodesError) -> bool:
     """Return whether Vault certainly did not act on the request."""
-    if isinstance(error, VaultUnreachableError) and any(
-        text in str(error) for text in ("has no leader", "connection refused")
-    ):
+    if error.cause is Code.NOT_PROCESSED:
         return True
     return isinstance(error, (VaultSealedError, VaultRateLimitError)) or getattr(error, "status", 0) in (307, 412)
 
@@ -218,5 +217,5 @@ def _is_transient(error: CustodesError) -> bool:
     """Return whether a retry may succeed. A refused login is final, because Vault locks out after five of them."""
     if isinstance(error, VaultApiError):
         # Check-and-set fails if another canary has written the same path.
-        return error.status >= 429 or "check-and-set" in str(error)
+        return error.status >= 429 or error.cause is Code.WRITE_CONFLICT
     return isinstance(error, VaultUnreachableError)

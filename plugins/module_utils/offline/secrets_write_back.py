@@ -15,7 +15,7 @@ import shlex
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional
 
-from ..base.errors import SecretsError, VaultApiError
+from ..base.errors import Code, SecretsError, VaultApiError
 from . import secrets_objects
 from .secrets_compare import UNDELETE, Difference
 from .secrets_objects import KV1, KV2, PKI_ROLE, POLICY, Cluster, Collection
@@ -92,7 +92,7 @@ def _write_version(
         try:
             response = live.write(f"{target.path}data/{name}", {"data": value, "options": {"cas": current}})
         except VaultApiError as error:
-            if "check-and-set" in str(error):
+            if error.cause is Code.WRITE_CONFLICT:
                 raise SecretsError(_CHANGED) from error
             raise
         current = response.get("version")

@@ -168,7 +168,7 @@ def from_exception(
     if any(isinstance(cause, ConnectionRefusedError) for cause in causes):
         return VaultUnreachableError(
             f"{label}: connection refused. Check that Vault is running there, and listens on this port."
-        ), True
+        ).with_code(Code.NOT_PROCESSED), True
     if any(isinstance(cause, urllib3_exceptions.NewConnectionError) for cause in causes):
         return VaultUnreachableError(
             f"{label}: no connection ({_get_root_cause(causes)}). Check that the host is running and reachable."
@@ -324,8 +324,9 @@ def _from_other_response(
         return VaultUnreachableError(
             f"{label}: the node has no leader (HTTP {status}: {message}). "
             "Wait for an election. If this persists, check that a majority of the nodes is running and unsealed."
-        )
-    return VaultApiError(f"{label}: HTTP {status}: {message}.", status, errors)
+        ).with_code(Code.NOT_PROCESSED)
+    error = VaultApiError(f"{label}: HTTP {status}: {message}.", status, errors)
+    return error.with_code(Code.WRITE_CONFLICT) if status == 400 and "check-and-set" in message else error
 
 
 def describe_proxy(url: str, proxies: Mapping[str, str], from_environment: bool) -> str:

@@ -13,6 +13,7 @@ from typing import Any, cast
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    Code,
     ConfigError,
     VaultApiError,
     VaultPermissionError,
@@ -27,7 +28,7 @@ CONFIG = {
     "read_path": READ,
     "credential_path": CREDENTIAL,
 }
-NO_LEADER = VaultUnreachableError("the node has no leader")
+NO_LEADER = VaultUnreachableError("the node has no leader").with_code(Code.NOT_PROCESSED)
 
 
 class Vault:
