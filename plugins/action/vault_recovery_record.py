@@ -17,7 +17,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import (
+    has_credentials,
+    normalize_address,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock, process, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import describe_invalid_nodes
 
@@ -71,7 +74,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         recovery = process.Recovery(Path(options["directory"]).absolute(), writes)
         try:
             if options["state"] == "started":
-                if problem := describe_invalid_nodes(options["nodes"], "nodes"):
+                if problem := describe_invalid_nodes([*filter(has_credentials, options["nodes"])], "nodes"):
                     message = f"Cannot start the recovery: {problem} Nothing was changed."
                     return {"failed": True, "msg": message, "error_type": RecoveryError.__name__}
                 return recovery.start(options["nodes"], now, options["lock_id"] or "")

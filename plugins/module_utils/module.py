@@ -22,7 +22,7 @@ from .base.renamed import with_earlier_keys
 from .base.secret_values import clean_secret, clean_secrets
 from .base.text import escape_message, escape_result
 from .net.addresses import normalize_address
-from .vault.key_shares import find_key_shares, parse_key_shares
+from .vault.key_shares import describe_invalid, drop_repeated, find_key_shares
 from .vault.products import variable_names
 
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on
@@ -201,7 +201,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         return options
 
     def _normalize_options(self, vault: bool) -> None:
-        """Bring pasted secrets, key shares and addresses into their plain form. Fail if a key share is invalid."""
+        """Bring pasted secrets, key shares and addresses into their plain form."""
         self.params.update(clean_secrets(self.params))
         for name in _VAULT_ADDRESSES if vault else ():
             if isinstance(value := self.params.get(name), str):
@@ -211,11 +211,9 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         # Ansible masks only the values as the task set them.
         self.no_log_values.update(list_values([*map(clean_secret, self.no_log_values)]))
         if isinstance(shares := self.params.get("key_shares"), list):
-            self.no_log_values.update(list_values(find_key_shares(shares)))
-            try:
-                self.params["key_shares"] = parse_key_shares(shares)
-            except CustodesError as error:
-                self.fail_json(msg=str(error), error_type=type(error).__name__)
+            self.no_log_values.update(list_values(shares := find_key_shares(shares)))
+            # An invalid share keeps its position for `check_key_shares`.
+            self.params["key_shares"] = shares if describe_invalid(shares, "key_shares") else drop_repeated(shares)
 
     def _describe_options(self) -> dict[str, Any]:
         return describe_options(self.argument_spec | self._private, self.params)

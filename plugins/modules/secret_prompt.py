@@ -46,4 +46,5 @@ user_input:
   description: The answer, without a final line break. It is empty if ansible-playbook has no terminal.
   returned: success
   type: str
+  sample: SHARE1 SHARE2 SHARE3
 """

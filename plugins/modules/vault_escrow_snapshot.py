@@ -185,13 +185,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escro
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares
 
 
 def _create(module: SecurityDrModule) -> Mapping[str, Any]:
     options = module.params
     request = Request(
         source=Path(options["snapshot"]),
-        shares=options["key_shares"],
+        shares=parse_key_shares(options["key_shares"]),
         seal={options["seal_type"]: {**options["seal_options"], **options["seal_credentials"]}},
         stores=[open_store(store) for store in options["stores"]],
         **{name: options[name] for name in ("canaries", "must_not_reach", "timeout", "extra_config", "sha256")},

@@ -92,6 +92,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generat
     refusal_reason,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares
 
 
 def main() -> None:
@@ -122,7 +123,8 @@ def main() -> None:
             return {"changed": True}
         nodes = options["nodes"]
         leader = client.for_listed_leader(nodes, options["wait_timeout"]) if nodes else client.for_leader()
-        return {"changed": True, "token": generate_root(leader, options["key_shares"], options["cancel_existing"])}
+        shares = parse_key_shares(options["key_shares"])
+        return {"changed": True, "token": generate_root(leader, shares, options["cancel_existing"])}
 
     module.run(action)
 

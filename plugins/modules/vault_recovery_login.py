@@ -76,6 +76,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.login import create_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import is_allowed
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares
 
 
 def main() -> None:
@@ -107,7 +108,7 @@ def main() -> None:
             with new_file(options["dest"]) as file:
                 login = create_login(
                     client,
-                    options["key_shares"],
+                    parse_key_shares(options["key_shares"]),
                     options["role"],
                     options["policies"] or [],
                     options["cancel_existing"],

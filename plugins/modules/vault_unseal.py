@@ -96,6 +96,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.join import join_and_unseal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import check_key_shares
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import (
     seal_status,
 )
@@ -118,6 +119,8 @@ def main() -> None:
         options = module.params
         client = VaultClient(module.connection())
         before = after = seal_status(client)
+        if before.get("sealed"):
+            check_key_shares(options["key_shares"])
         if before.get("sealed") and not module.check_mode:
             after = join_and_unseal(
                 client,

@@ -77,7 +77,8 @@ class Site:
         text = text.replace("namespace: vault", f"namespace: {self.pods.namespace}")
         file = self.pods.ca_file.with_name("example.yml")
         file.write_text(text)
-        finished = self.playbook(str(file)).run(timeout=900, shares=" ".join(self.pods.keys))
+        # There is no terminal, so an extra variable replaces the result of the prompt.
+        finished = self.playbook(str(file)).run(timeout=900, shares={"user_input": " ".join(self.pods.keys)})
         assert finished.rc == 0, finished.output
 
     def uids(self) -> set[str]:

@@ -7,6 +7,7 @@ import json
 import socket
 import ssl
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 from ansible.module_utils.testing import patch_module_args
@@ -18,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net import tl
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from lab.pki import Authority
 from unit.recovery.test_settings import read
@@ -53,7 +55,7 @@ def test_agent_configuration_and_credentials(save, tmp_path):
     config = {"name": "Zürich", "password_credential": "secret", "jwt_credential": "secret"}
     (tmp_path / "config").write_bytes(save(json.dumps(config, indent=2, ensure_ascii=False)))
     found = read_config(str(tmp_path / "config"), {"CREDENTIALS_DIRECTORY": str(tmp_path)})
-    assert found == {"name": "Zürich", "password": " pass word ", "jwt": "pass word"}
+    assert found == {"name": "Zürich", "password": "pass word", "jwt": "pass word"}
 
 
 def test_module_gets_plain_options_and_masks_them():
@@ -69,6 +71,16 @@ def test_module_gets_plain_options_and_masks_them():
         module = SecurityDrModule(spec)
     assert [module.params[name] for name in options] == ["https://v:8200", ["https://v"], "a.json.token", [share]]
     assert {"a.json.token", share} <= module.no_log_values
+
+
+def test_client_certificate_and_key_are_converted_in_memory(save, authority, tmp_path):
+    pair = (tmp_path / "client.pem", tmp_path / "client.key")
+    for path, original in zip(pair, authority.issue("client", ["localhost"])):
+        path.write_bytes(save(Path(original).read_text()))
+    used = VaultClient(Connection("https://v", client_cert=tuple(map(str, pair)))).hvac.adapter.session.cert
+    for _connection in range(2):
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_cert_chain(*used)
+    assert used[1] == str(pair[1]) or str(Path(used[1]).readlink()).startswith("/memfd:")
 
 
 def trusted_by_each_client(path):

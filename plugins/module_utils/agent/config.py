@@ -99,7 +99,7 @@ def _read_credential(directory: str, option: str, name: Any) -> str:
         raise ConfigError(f"{option} must be the name of a file in {directory}, not a path and not the secret itself.")
     path = os.path.join(directory, name)
     try:
-        value = read_secret(path, option[: -len(CREDENTIAL_SUFFIX)])
+        value = read_secret(path)
     except OSError as error:
         from ..base.redaction import HIDDEN, looks_like_token  # noqa: PLC0415 - a successful run does not need it
 

@@ -20,7 +20,6 @@ from .directories import Directory, PathName, RefusedPathError, open_directory
 from .errors import FileError
 from .input_files import open_input
 from .paths import open_file, open_for_reading, open_private_directory, split
-from .secret_values import clean_secret
 from .text_files import decode_text
 from .untrusted import MAX_BYTES, load_json
 
@@ -237,12 +236,12 @@ def _open_for_keys(directory: Directory, dest: Path) -> int:
     return handle
 
 
-def read_secret(path: Name, option: str = "") -> str:
-    """Return the secret in a file or in /dev/stdin, as `clean_secret` does. Raises OSError as `open_input` does."""
+def read_secret(path: Name) -> str:
+    """Return the stripped text of a file or of /dev/stdin. Raises OSError as `open_input` does."""
     with os.fdopen(open_input(path, allow_inherited=True), "rb") as file:
         data = read_at_most(file, MAX_SECRET_BYTES)
     try:
-        return clean_secret(decode_text(data, "strict"), option)
+        return decode_text(data, "strict").strip()
     except UnicodeDecodeError:
         # The original error quotes a byte of the secret.
         raise OSError(0, "it is not text") from None

@@ -39,6 +39,7 @@ from ..vault.config_changes import read_stanzas
 from ..vault.connection import Connection
 from ..vault.generate_root import generate_root
 from ..vault.health import NodeHealth, read_health
+from ..vault.key_shares import check_key_shares
 from ..vault.products import OPENBAO
 from ..vault.server_log import hide_in_server_error
 from .node_options import SEAL_TYPES, NodeOptions
@@ -221,6 +222,8 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
 
 def _check_seal(info: SnapshotInfo, options: NodeOptions, name: str) -> str:
     seal_type, threshold = str(info.passport["seal_type"]), info.passport["threshold"]
+    if seal_type == "shamir" or not options.restored_role_id:
+        check_key_shares(options.key_shares)
     problem = ""
     if seal_type == "shamir" and len(options.key_shares) < threshold:
         problem = f"it needs {threshold} unseal key shares, and key_shares has {len(options.key_shares)}"

@@ -19,6 +19,7 @@ from ..snapshot.key_check import shares_match
 from ..snapshot.manifest import known_dependencies
 from ..snapshot.passport import Passport, get_passport, secret_leases
 from ..vault.client import VaultClient
+from ..vault.key_shares import describe_invalid
 from .report import RUNBOOK, duration
 
 STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock")
@@ -119,7 +120,8 @@ def check_key_shares(snapshot: ChosenSnapshot, key_shares: Sequence[str]) -> Ite
     if matches is None and passport["seal_type"] == "shamir":
         yield Risk("key_shares", "Not checked: the key shares must have been valid when the snapshot was taken.")
     elif matches is False:
-        yield Risk("key_shares", f"The key shares do not unseal this snapshot. {explain_key_shares(snapshot)}", True)
+        reason = describe_invalid(key_shares, "key_shares") or explain_key_shares(snapshot)
+        yield Risk("key_shares", f"The key shares do not unseal this snapshot. {reason}", True)
 
 
 def describe_time(snapshot: ChosenSnapshot) -> str:

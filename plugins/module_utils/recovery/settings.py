@@ -160,14 +160,18 @@ class Settings:
         if mistakes := list(self._find_mistakes()):
             raise RecoveryError(f"Cannot start the recovery: {' '.join(mistakes)} Nothing was changed.")
 
-    def check_typed_shares(self) -> None:
-        """Raise RecoveryError if the answer to the prompt has an invalid key share."""
-        if problem := describe_invalid(find_key_shares(self.typed_key_shares), "the answer to the prompt"):
+    def check_shares(self, *, of_target: bool = False) -> None:
+        """Raise RecoveryError if one of `shares` or `target_shares` is invalid. Unused ones may be placeholders."""
+        if of_target and self.target_key_shares:
+            problem = describe_invalid(self.target_key_shares, "vault_recovery_target_key_shares")
+        elif self.key_shares:
+            problem = describe_invalid(self.key_shares, "vault_recovery_key_shares")
+        else:
+            problem = describe_invalid(find_key_shares(self.typed_key_shares), "the answer to the prompt")
+        if problem:
             raise RecoveryError(f"Cannot use the key shares. {problem} Then run the playbook again.")
 
     def _find_mistakes(self) -> Iterator[str]:
-        yield from filter(None, [describe_invalid(self.key_shares, "vault_recovery_key_shares")])
-        yield from filter(None, [describe_invalid(self.target_key_shares, "vault_recovery_target_key_shares")])
         if not self.nodes and not self.kubernetes:
             other = "set vault_recovery_kubernetes" if self.quorum else "list the nodes in vault_recovery_nodes"
             if not self.hosts:

@@ -64,11 +64,16 @@ def describe_invalid(shares: Iterable[str], source: str) -> Optional[str]:
     )
 
 
+def check_key_shares(shares: Iterable[str], source: str = "key_shares") -> None:
+    """Raise VaultConfigError if a share is invalid. Call it only if shares are needed: they may be placeholders."""
+    if problem := describe_invalid(shares, source):
+        raise VaultConfigError(f"Cannot use the key shares. {problem} No key share was sent.")
+
+
 def parse_key_shares(value: object, source: str = "key_shares") -> list[str]:
     """Return the distinct shares in the value of the variable `source`. Raises VaultConfigError for an invalid one."""
     shares = find_key_shares(value)
-    if problem := describe_invalid(shares, source):
-        raise VaultConfigError(f"Cannot use the key shares. {problem} No key share was sent.")
+    check_key_shares(shares, source)
     return drop_repeated(shares)
 
 

@@ -12,6 +12,7 @@ from ..base.errors import CustodesError, VaultConfigError, VaultUnreachableError
 from .client import VaultClient
 from .cluster import read_cluster, wait_for
 from .connection import Connection
+from .key_shares import check_key_shares
 from .operator import unseal
 from .statefulset import StatefulSet
 
@@ -58,6 +59,8 @@ def plan_restart(clients: Mapping[str, VaultClient], goal: str, key_shares: Sequ
         )
     seals = [node.seal for node in state.nodes if node.seal and node.seal["type"] == "shamir"]
     needed = max((seal["threshold"] or 1 for seal in seals), default=0)
+    if goal != "reachable" and needed:
+        check_key_shares(key_shares)
     if goal != "reachable" and len(set(key_shares)) < needed:
         raise VaultConfigError(
             f"Cannot restart the pods: their Shamir seal needs {needed} key shares, but key_shares has "

@@ -26,13 +26,6 @@
       vault_server_tls_cert and vault_server_tls_key to paths, or set neither. vault_server_ca_cert is a path too.
       The URL of an archive must start with https:// or http://. A name in vault_server_environment has only letters, digits and underscores.
 
-# The role needs them only after it has restarted a node.
-- name: Fail if a key share is invalid
-  ansible.builtin.assert:
-    that: vault_server_unseal_keys | custodes.security_dr.key_shares('vault_server_unseal_keys') | length > 0
-    quiet: true
-  when: vault_server_unseal_keys | length > 0
-
 # Each node's configuration contains the addresses of all nodes. The role also queries all nodes before and after each
 # restart.
 - name: Fail if a node of the cluster has no address

@@ -1,5 +1,15 @@
 ---
 # Restarts one node, __vault_server_node. The tasks run once per play. Tasks that act on the node are delegated to it.
+# A run that unseals no node must work with placeholders, so the preflight cannot check the key shares.
+- name: Fail if a key share is invalid
+  ansible.builtin.assert:
+    that: vault_server_unseal_keys | custodes.security_dr.key_shares('vault_server_unseal_keys') | length > 0
+    quiet: true
+  when:
+    - vault_server_unseal_keys | length > 0
+    - __vault_server_serves
+    - vault_server_seal_type == 'shamir'
+
 - name: "Wait until the cluster tolerates a restart of {{ __vault_server_node }}"
   custodes.security_dr.vault_cluster_info:
     # All other nodes must serve requests, even if this node does not.

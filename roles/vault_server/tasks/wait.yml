@@ -32,6 +32,7 @@
       when:
         - vault_server_unseal_keys | length > 0
         - __vault_server_serves
+        - __vault_server_after_restart.nodes[0].seal.type == 'shamir'
 
     - name: "Wait until all nodes serve requests, including {{ __vault_server_node }}"
       custodes.security_dr.vault_cluster_info:

@@ -86,7 +86,7 @@ def test_a_released_journal_continues_with_its_plan(tmp_path, source, slash):
     states = {host.name: alive if host.name in plan["survivors"] else "dead" for host in hosts}
     health = [NodeHealth(url=host.url, **{"reachable": True, **STATES[states[host.name]]}) for host in hosts]
     settings = Settings(
-        str(tmp_path), hosts=hosts, quorum=True, quorum_lost=plan["lost"], auth={"token": "t"}, key_shares=["share"]
+        str(tmp_path), hosts=hosts, quorum=True, quorum_lost=plan["lost"], auth={"token": "t"}, key_shares=["ab" * 33]
     )
     data = {**DATA, "backups": [backup] * (done >= 2), "locked": True, "backup_path": backup}
     terminal, asked = Terminal(print, print), {}

@@ -32,8 +32,6 @@ def read(inventory=INVENTORY, **options):
         ({"canaries": "kv/a,kv/b"}, "vault_recovery_canaries"),
         ({"nodes": [f"https://user:{SECRET}@vault-1:8200"]}, "vault-1:8200"),
         ({"nodes": [f"{URL}/?token={SECRET}"]}, "vault-1:8200"),
-        ({"key_shares": SECRET}, "vault_recovery_key_shares"),
-        ({"target_key_shares": [SECRET]}, "vault_recovery_target_key_shares"),
         ({"snapshot": ""}, "vault_recovery_snapshot"),
         ({"snapshot": "latest"}, "vault_recovery_store"),
         ({"directory": ""}, "vault_recovery_directory"),

@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test single steps of a recovery. The nodes, the store and the upload are simulated."""
 
+from contextlib import nullcontext
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -13,6 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultApiError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import context as context_module
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.preflight import INITIALIZE, REPLACE
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import prepare, restore, verify
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.verified_upload import mark_unchanged
@@ -198,3 +200,22 @@ def test_journal_has_no_token_that_a_server_quotes(start, vault, tmp_path, monke
     assert len(vault.sent("POST", "auth/token/revoke-self")) == (0 if auth else 1)
     journal = (tmp_path / "journal.json").read_text()
     assert (journal.count("bad header"), token in journal) == (3, False)
+
+
+@pytest.mark.parametrize(
+    ("threshold", "action", "token", "refused"),
+    [
+        (0, INITIALIZE, "", ""),
+        (0, REPLACE, "token", ""),
+        (1, INITIALIZE, "", "vault_recovery_key_shares"),
+        (0, REPLACE, "", "vault_recovery_target_key_shares"),
+    ],
+)
+def test_a_placeholder_is_refused_only_if_the_plan_needs_it(start, monkeypatch, threshold, action, token, refused):
+    context = start(key_shares=["CHANGEME"], target_key_shares=["CHANGEME"], target_token=token)
+    context.state["chosen"] = CHOSEN
+    context.run.update(plan={"key_threshold": threshold, "action": action}, hosts={}, reports={})
+    monkeypatch.setattr(prepare, "assess", assess := Mock(return_value=[]))
+    with pytest.raises(RecoveryError, match=refused) if refused else nullcontext():
+        prepare.check_risks(context)
+    assert assess.called != bool(refused)

@@ -10,7 +10,7 @@ from typing import Any
 
 from unit.vault.fake import SEAL, Answer, FakeVault, RecordedRequest
 
-SHARES = ["shareOne", "shareTwo", "shareThree"]
+SHARES = [name.ljust(44, "A") for name in ("shareOne", "shareTwo", "shareThree")]
 
 # A response from Vault 1.21.0, decoded with `vault operator generate-root -decode`.
 OTP = "PGjqNOjPhIXaCNe2sTWdbNqU22ZU"

@@ -9,8 +9,10 @@ import json
 
 import pytest
 import yaml
+from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares
+from ansible_collections.custodes.security_dr.plugins.modules import vault_unseal
 from unit.recovery.test_settings import read
 
 RAW = [hashlib.sha256(bytes([number])).digest() + bytes([number]) for number in (1, 2, 3)]
@@ -77,10 +79,27 @@ def test_an_invalid_share_is_named_by_position_and_not_shown(form, bad):
     with pytest.raises(VaultConfigError, match=r"my_variable.* position 2 ") as module:
         parse_key_shares(text, "my_variable")
     with pytest.raises(RecoveryError, match=r"vault_recovery_key_shares.* position 2 ") as variable:
-        read(key_shares=text).check()
+        read(key_shares=text).check_shares()
     with pytest.raises(RecoveryError, match="position 2 ") as prompt:
-        read(typed_key_shares=text).check_typed_shares()
+        read(typed_key_shares=text).check_shares()
     assert not any(share[:8] in str(caught.value) for caught in (module, variable, prompt) for share in (A, bad, C))
+
+
+def test_placeholders_do_not_stop_the_start_of_a_recovery():
+    read(key_shares=["CHANGEME"], target_key_shares=["CHANGEME"]).check()
+    read(key_shares=["CHANGEME"], target_key_shares=SHARES).check_shares(of_target=True)
+    with pytest.raises(RecoveryError, match="vault_recovery_target_key_shares"):
+        read(key_shares=SHARES, target_key_shares=["CHANGEME"]).check_shares(of_target=True)
+
+
+@pytest.mark.parametrize("sealed", [False, True])
+def test_module_refuses_a_placeholder_only_if_the_node_is_sealed(sealed, monkeypatch, capsys):
+    monkeypatch.setattr(vault_unseal, "seal_status", lambda _client: {"sealed": sealed})
+    options = {"url": "https://127.0.0.1:1", "key_shares": [A, A, "CHANGEME"]}
+    with patch_module_args(options), pytest.raises(SystemExit):
+        vault_unseal.main()
+    result = json.loads(capsys.readouterr().out)
+    assert (result.get("failed", False), "position 3" in result.get("msg", "")) == (sealed, sealed)
 
 
 def test_output_without_a_share_is_not_taken_as_unset():

@@ -121,7 +121,7 @@ class TestUnseal:
     def test_sends_the_migrate_option(self, vault: FakeVault) -> None:
         sealed(vault, 1)
         operator.unseal(vault.client(), SHARES, migrate=True)
-        assert vault.seen[1].json == {"key": "shareOne", "migrate": True}
+        assert vault.seen[1].json == {"key": SHARES[0], "migrate": True}
 
     def test_error_identifies_the_refused_key_share_by_position(self, vault: FakeVault) -> None:
         sealed(vault, 3)

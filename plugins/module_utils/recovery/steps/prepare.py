@@ -32,7 +32,7 @@ from ..identity import identify
 from ..journal import Journal
 from ..origin import check_origin, query_nodes
 from ..planner import plan_recovery
-from ..preflight import NOTHING, VERIFY
+from ..preflight import NOTHING, REPLACE, VERIFY
 from ..requirements import find_missing_stanzas
 from ..risks import assess, summarize
 from ..state import Operation, RunPlan
@@ -225,7 +225,10 @@ def note_origin(context: Context) -> None:
 def check_risks(context: Context) -> None:
     """Fail if the key shares are too few, or if the snapshot has a risk that the operator has not accepted."""
     settings, run, chosen = context.settings, context.run, context.state["chosen"]
-    settings.check_typed_shares()
+    if context.plan["key_threshold"]:
+        settings.check_shares()
+    if context.plan["action"] == REPLACE and not settings.target_token:
+        settings.check_shares(of_target=True)
     # With too few key shares, the temporary cluster would get a lower threshold, and keep it until a restart.
     if len(settings.shares) < context.plan["key_threshold"] and (settings.shares or not run["check_mode"]):
         raise RecoveryError(

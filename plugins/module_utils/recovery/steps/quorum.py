@@ -111,7 +111,8 @@ def plan(context: Context) -> None:
 
 def count_key_shares(context: Context) -> None:
     """Fail if the key shares are too few."""
-    context.settings.check_typed_shares()
+    if context.plan["key_threshold"]:
+        context.settings.check_shares()
     if (count := len(context.settings.shares)) < context.plan["key_threshold"]:
         raise QuorumError(
             f"Cannot recover with {count} distinct key shares: the cluster needs at least "
