@@ -146,6 +146,8 @@ class Assessment:
         if cause.permission:
             why += f" Missing permission: {cause.permission}."
             fix = self._fixes.assess(profile="PROFILE") if cause.permission.startswith("s3:") else self._fixes.log_in()
+        elif self.cluster.problem:
+            fix = self._fixes.cli(f"status -address={self._fixes.address}")
         return Verdict(UNKNOWN, UNKNOWN, why, fix, permission=cause.permission)
 
     def _lose_node(self) -> Verdict:
@@ -297,7 +299,8 @@ class Assessment:
             return self._unknown(login, why)
         if valid:
             why += f" No snapshot is known to contain a secret ID of {login.role}."
-            return Verdict(UNKNOWN, UNKNOWN, why, protect if self.stores else self._fixes.assess())
+            doubt = next((one.doubt for one in self._snapshots if one.doubt), Unknown(""))
+            return self._unknown(doubt, why, protect if self.stores else self._fixes.assess())
         mounts = cluster.mounts
         if not self.stores and (isinstance(mounts, Unknown) or any(mount.type == "approle" for mount in mounts)):
             why += " No store was given, so no manifest names a recovery login."

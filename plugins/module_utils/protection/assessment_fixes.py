@@ -74,8 +74,10 @@ class Fixes:
         return _playbooks("assess_vault", vault_store=format_store({**(self.store or self._new_store), **options}))
 
     def log_in(self) -> str:
-        """Return the login with which an assessment sees more."""
-        return self.cli(f"login -address={self.address}")
+        """Return the assessment with another token, for which the product's client asks."""
+        variable = f"{'BAO' if self.cluster.product == OPENBAO else 'VAULT'}_TOKEN"
+        command = self.assess() if self.store else _playbooks("assess_vault")
+        return f"{variable}=$({self.cli('login -token-only')}) {command}"
 
     def protect(self, store: Mapping[str, Any] | None = None) -> str:
         """Return the playbook that takes and proves snapshots."""

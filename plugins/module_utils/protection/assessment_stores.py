@@ -16,7 +16,15 @@ from typing import Any, cast
 from ..backup.catalog import MAX_COMPARED, Copy, get_time, isolate_store, sort_newest_first
 from ..backup.inventory import take_inventory
 from ..backup.restore_tests import PASSED, describe_damage, read_restore_test
-from ..base.errors import CustodesError, FileError, RefusedError, S3Error, SnapshotCorruptError, VaultError
+from ..base.errors import (
+    CustodesError,
+    FileError,
+    ManifestError,
+    RefusedError,
+    S3Error,
+    SnapshotCorruptError,
+    VaultError,
+)
 from ..base.times import parse_time
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
 from ..snapshot.compression import unwrap
@@ -115,7 +123,8 @@ def _find_snapshot(
 ) -> Snapshot | Unknown | None:
     """Return the newest certain snapshot, otherwise the newest doubtful one. Raises FileError."""
     candidates = sort_newest_first(copies, datetime.fromtimestamp(now, timezone.utc), verified_only=False)
-    budget, doubtful = MAX_DOWNLOAD, None
+    budget = MAX_DOWNLOAD
+    doubtful: Snapshot | Unknown | None = None
     for copy in candidates[:MAX_COMPARED]:
         try:
             snapshot = _examine(copy, cluster, may_read=copy.entry.size <= budget)
@@ -123,11 +132,15 @@ def _find_snapshot(
             rejected.append(f"{copy.entry.name}: {str(error).rstrip('.')}.")
             budget -= copy.entry.size if isinstance(error, SnapshotCorruptError) else 0
             continue
+        except ManifestError as error:
+            rejected.append(str(error))
+            doubtful = doubtful or Unknown(str(error))
+            continue
         # The newest file of another tool must not hide a snapshot with a manifest.
         if snapshot.doubt and not copy.entry.has_manifest and any(one.entry.has_manifest for one in candidates):
             doubtful, budget = doubtful or snapshot, budget - copy.entry.size * snapshot.was_read
             continue
-        return _add_restore_test(snapshot, candidates, cluster)
+        return _add_restore_test(snapshot, candidates[candidates.index(copy) :], cluster)
     if doubtful or len(candidates) <= MAX_COMPARED:
         return doubtful
     return Unknown(f"None of the newest {MAX_COMPARED} snapshots in {copies[0].store.label} is usable: {rejected[0]}")

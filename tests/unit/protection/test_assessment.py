@@ -1,0 +1,213 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The verdicts for given facts, the commands that they recommend, and the report."""
+
+import json
+import shlex
+from dataclasses import replace
+
+import pytest
+from ansible.parsing.splitter import parse_kv
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import assessment_report as report
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import Assessment
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import (
+    Backups,
+    Certificate,
+    Cluster,
+    Lock,
+    Login,
+    Mount,
+    Snapshot,
+    Unknown,
+    Voters,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_fixes import Fixes
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_store
+
+NOW, HOUR, DAY = 1_800_000_000, 3600, 86400
+DENIED = Unknown("Permission denied.", "read on some/path")
+KEY = "arn:aws:kms:eu-west-1:111122223333:key/1234"
+LOGIN = Login("auth/custodes/role/recovery", 1, NOW - DAY)
+CLUSTER = Cluster(
+    url="https://vault.example.com:8200",
+    seal="awskms",
+    voters=Voters(["a", "b", "c"]),
+    mounts=[Mount("secret/", "kv")],
+    login=LOGIN,
+    generates_root=False,
+    name="prod",
+    storage="raft",
+    threshold=3,
+    shares=5,
+)
+SNAPSHOT = Snapshot("prod.snap", NOW - 600, was_read=True, key_id=KEY, login=LOGIN)
+BUCKET = {"type": "s3", "bucket": "backups", "prefix": "prod"}
+OWN_SERVER = {**BUCKET, "endpoint_url": "https://minio.example.com"}
+DIRECTORY = {"type": "filesystem", "path": "/backups"}
+STORE = Backups("s3://backups/prod", BUCKET, SNAPSHOT, lock=Lock("COMPLIANCE", NOW + DAY, True), region="eu-north-1")
+ESCROW = replace(STORE, label="escrow", snapshot=Snapshot("escrow.snap", NOW - 40 * DAY, is_escrow=True))
+NEED_SNAPSHOTS = ("site_lost", "cluster_lost", "secret_deleted", "credentials_stolen")
+
+
+def store(**changes):
+    return [replace(STORE, **changes)]
+
+
+def snapshot(**changes):
+    return store(snapshot=replace(SNAPSHOT, **changes))
+
+
+def assess(stores=(STORE, ESCROW), rpo=None, **changes):
+    return Assessment(replace(CLUSTER, **changes), stores, NOW, rpo).to_dict()
+
+
+def row(name, **facts):
+    return next(one for one in assess(**facts)["disasters"] if one["id"] == name)
+
+
+def test_a_protected_cluster_survives_everything():
+    result = assess()
+    assert [one["verdict"] for one in result["disasters"]] == ["survives"] * 7
+    assert [one["seconds_at_risk"] for one in result["disasters"]] == [None, 600, 600, 40 * DAY, 600, None, 600]
+    assert result["findings"] == []
+
+
+@pytest.mark.parametrize(
+    ("disaster", "facts", "verdict", "risk"),
+    [
+        ("node_lost", {"voters": Voters(["a"])}, "fails", "all"),
+        ("node_lost", {"voters": Voters(["a", "b"])}, "fails", "none"),
+        ("node_lost", {"voters": Voters(list("abc"), ["c"])}, "fails", "none"),
+        ("node_lost", {"voters": Voters(list("abcd"))}, "survives", "none"),
+        ("node_lost", {"voters": Voters(list("abcd"), ["d"])}, "fails", "none"),
+        ("node_lost", {"voters": Voters(list("abcde"), ["e"])}, "survives", "none"),
+        ("node_lost", {"voters": DENIED}, "unknown", "unknown"),
+        ("node_lost", {"storage": "file"}, "fails", "all"),
+        ("node_lost", {"storage": "consul"}, "unknown", "unknown"),
+        *((name, {"stores": []}, "unknown", "unknown") for name in (*NEED_SNAPSHOTS, "seal_key_lost", "no_login")),
+        *((name, {"stores": store(snapshot=None)}, "fails", "all") for name in (*NEED_SNAPSHOTS, "seal_key_lost")),
+        *(
+            (name, {"stores": store(snapshot=DENIED)}, "unknown", "unknown")
+            for name in (*NEED_SNAPSHOTS, "seal_key_lost")
+        ),
+        *((name, {"stores": snapshot(doubt=DENIED)}, "unknown", "unknown") for name in (*NEED_SNAPSHOTS, "no_login")),
+        *((name, {"rpo": 599}, "fails", "some") for name in NEED_SNAPSHOTS),
+        *((name, {"storage": "consul"}, "unknown", "unknown") for name in NEED_SNAPSHOTS),
+        ("cluster_lost", {"rpo": 600}, "survives", "some"),
+        ("cluster_lost", {"stores": snapshot(taken_at=NOW - 27 * HOUR)}, "fails", "some"),
+        ("cluster_lost", {"stores": snapshot(taken_at=NOW + HOUR)}, "unknown", "unknown"),
+        ("cluster_lost", {"stores": snapshot(taken_at=0)}, "unknown", "unknown"),
+        ("cluster_lost", {"stores": [*store(snapshot=None), STORE]}, "survives", "some"),
+        ("cluster_lost", {"stores": [*store(snapshot=None), *store(snapshot=DENIED)]}, "unknown", "unknown"),
+        ("cluster_lost", {"stores": store(options=DIRECTORY)}, "survives", "some"),
+        ("cluster_lost", {"stores": store(options=DIRECTORY), "is_local": True}, "unknown", "unknown"),
+        ("cluster_lost", {"storage": "inmem"}, "fails", "all"),
+        ("secret_deleted", {"stores": store(options=DIRECTORY), "is_local": True}, "survives", "some"),
+        ("site_lost", {"stores": store(options=DIRECTORY)}, "unknown", "unknown"),
+        ("site_lost", {"stores": store(options=OWN_SERVER)}, "unknown", "unknown"),
+        ("site_lost", {"stores": store(options={**OWN_SERVER, "vault_region": "a"})}, "unknown", "unknown"),
+        (
+            "site_lost",
+            {"stores": store(options={**OWN_SERVER, "vault_region": "a", "region": "b"})},
+            "survives",
+            "some",
+        ),
+        ("site_lost", {"stores": store(options={**BUCKET, "vault_region": "eu-north-1"})}, "fails", "all"),
+        (
+            "site_lost",
+            {"stores": [STORE], "voters": Voters(["ip-10-0-0-1.eu-north-1.compute.internal"])},
+            "fails",
+            "all",
+        ),
+        ("seal_key_lost", {"stores": [STORE]}, "fails", "all"),
+        ("seal_key_lost", {"seal": "shamir", "stores": []}, "survives", "none"),
+        ("seal_key_lost", {"seal": "shamir", "shares": 3}, "fails", "all"),
+        ("seal_key_lost", {"seal": Unknown("Unreachable.")}, "unknown", "unknown"),
+        ("seal_key_lost", {"stores": snapshot(is_escrow=True, doubt=DENIED)}, "unknown", "unknown"),
+        ("no_login", {"stores": [], "login": Login(), "generates_root": True}, "survives", "none"),
+        ("no_login", {"stores": [], "login": Login()}, "fails", "all"),
+        ("no_login", {"stores": [], "login": Login(), "mounts": [Mount("auth/x/", "approle")]}, "unknown", "unknown"),
+        ("no_login", {"stores": [], "login": DENIED}, "unknown", "unknown"),
+        ("no_login", {"login": DENIED}, "survives", "none"),
+        ("no_login", {"stores": snapshot(login=None)}, "survives", "none"),
+        ("no_login", {"stores": snapshot(login=None, taken_at=NOW - 2 * DAY)}, "unknown", "unknown"),
+        ("no_login", {"stores": snapshot(login=LOGIN._replace(last_expiry=NOW - 1))}, "fails", "all"),
+        ("no_login", {"stores": snapshot(login=LOGIN._replace(secret_ids=0))}, "fails", "all"),
+        ("credentials_stolen", {"stores": store(lock=Lock())}, "fails", "all"),
+        ("credentials_stolen", {"stores": store(lock=Lock(is_versioned=True))}, "unknown", "unknown"),
+        ("credentials_stolen", {"stores": store(lock=Lock("GOVERNANCE", NOW + DAY, True))}, "unknown", "unknown"),
+        ("credentials_stolen", {"stores": store(lock=Lock("COMPLIANCE", NOW - 1, True))}, "unknown", "unknown"),
+        ("credentials_stolen", {"stores": store(lock=DENIED)}, "unknown", "unknown"),
+    ],
+)
+def test_verdict(disaster, facts, verdict, risk):
+    found = row(disaster, **facts)
+    assert (found["verdict"], found["data_at_risk"]) == (verdict, risk)
+    assert found["fix"] or verdict == "survives" or "seal" in facts
+    if verdict == "unknown" and repr(DENIED) in repr(facts):
+        assert found["permission"] == DENIED.permission
+        assert DENIED.permission in found["why"]
+
+
+@pytest.mark.parametrize(
+    ("facts", "expected"),
+    [
+        ({"storage": "consul"}, {"not_raft": True}),
+        ({"voters": Voters(list("aab"))}, {"shared_host": True}),
+        ({"certificates": [Certificate("a", NOW - 300 * DAY, NOW + 29 * DAY)]}, {"certificate_expires": True}),
+        ({"certificates": [Certificate("a", NOW - 300 * DAY, NOW + 31 * DAY)]}, {}),
+        ({"certificates": [Certificate("a", NOW - DAY, NOW + DAY)]}, {}),
+        ({"certificates": [Certificate("a", NOW, NOW + DAY, "pki/")]}, {"certificate_from_cluster": True}),
+        ({"certificates": [Certificate("a", NOW, NOW + DAY, DENIED)]}, {"certificate_from_cluster": False}),
+        ({"stores": store(region="eu-west-1")}, {"bucket_with_seal_key": True}),
+        ({"stores": store(shares_account=True)}, {"bucket_in_account": True}),
+        ({"url": "https://x.elb.eu-west-1.amazonaws.com"}, {"seal_key_in_region": True}),
+        ({"url": "https://x.eu-north-1.elb.amazonaws.com"}, {"bucket_in_region": True}),
+        ({"stores": store(region="eu-west-1", snapshot=replace(SNAPSHOT, key_id=KEY.replace("/", "/mrk-")))}, {}),
+        ({"stores": [STORE, *store(snapshot=DENIED)]}, {"store_unread": False}),
+    ],
+)
+def test_findings(facts, expected):
+    assert {one["id"]: one["checked"] for one in assess(**facts)["findings"]} == expected
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        BUCKET,
+        {**OWN_SERVER, "region": "a", "object_lock_mode": "COMPLIANCE", "object_lock_days": 7},
+        {"type": "gcs", "bucket": "backups"},
+        {"type": "azure", "container": "backups", "prefix": "a b", "endpoint_url": "https://x.blob.core.windows.net"},
+        {"type": "filesystem", "path": '/it\'s a $(directory); "x"'},
+    ],
+)
+def test_a_pasted_command_names_the_same_store(options):
+    words = shlex.split(Fixes(CLUSTER, options, ["my hosts.yml"]).protect())
+    variables = json.loads(words[-1]) if words[-1].startswith("{") else parse_kv(words[-1])
+    assert words[1:3] == ["-i", "my hosts.yml"]
+    assert parse_store(variables["vault_store"]) == options
+
+
+@pytest.mark.parametrize(
+    ("facts", "failing"),
+    [
+        ({}, []),
+        ({"voters": DENIED}, ["unknown"]),
+        ({"voters": Voters(["a"])}, ["fails", "unknown"]),
+        ({"problem": "It is sealed."}, ["fails", "unknown"]),
+    ],
+)
+def test_option_for_ci(facts, failing):
+    assert [name for name in ("never", "fails", "unknown") if report.find_failure(assess(**facts), name)] == failing
+
+
+def test_the_report_shows_outside_text_as_text(tmp_path):
+    result = assess(name="<script>\x1b[2J", stores=store(snapshot=None, rejected=["<b>\x1b[2J"]))
+    lines = [line for line, _verdict in report.format_table(result)]
+    page, record = report.write_files(result, tmp_path)
+    assert "\x1b" not in "".join(lines) + page.read_text()
+    assert "<script>" not in page.read_text()
+    assert "<b>" not in page.read_text()
+    assert json.loads(record.read_text()) == result
+    assert all(any(one["fix"] in line for line in lines) for one in result["disasters"])

@@ -1,0 +1,136 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which snapshot in a store counts. The archives are synthetic, and the responses of AWS are simulated."""
+
+import gzip
+import json
+from dataclasses import replace
+from datetime import datetime, timezone
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import assessment_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import (
+    Backups,
+    Lock,
+    Mount,
+    Snapshot,
+    Unknown,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, write_manifest
+from lab import archives
+from unit.protection import test_assessment
+from unit.protection.test_assessment import BUCKET, DENIED, KEY, NOW, OWN_SERVER
+
+CLUSTER = replace(test_assessment.CLUSTER, id="ours", mounts=[Mount("secret/", "kv", "3f0a8c1e-77c9")])
+
+
+def observe(directory, **changes):
+    [found] = assessment_stores.observe_stores([str(directory)], replace(CLUSTER, **changes), NOW)
+    return found.snapshot
+
+
+def own(directory, age, cluster_id="ours", test=None):
+    taken_at = datetime.fromtimestamp(NOW - age, timezone.utc)
+    file = directory / f"prod-{taken_at:%Y%m%dT%H%M%SZ}.snap"
+    file.write_bytes(archives.dated(NOW - age, 10_000 - age))
+    manifest = write_manifest(file, verify_file(file), Origin(cluster_id=cluster_id), taken_at)
+    if test:
+        result = {"result": test, "sha256": manifest["sha256"], "tested_at": taken_at.isoformat(), "problem": "x"}
+        file.with_suffix(".restore-test.snap.json").write_text(json.dumps(result))
+    return file
+
+
+def flip(file):
+    data = bytearray(file.read_bytes())
+    data[len(data) // 2] ^= 1
+    file.write_bytes(data)
+
+
+@pytest.mark.parametrize(
+    "spoil",
+    [
+        lambda directory: flip(own(directory, 60)),
+        lambda directory: own(directory, 60).write_bytes(b""),
+        lambda directory: own(directory, 60, "theirs"),
+        lambda directory: own(directory, 60, test="damaged"),
+        lambda directory: (directory / "cut.snap").write_bytes(archives.dated(NOW - 60)[:-100]),
+    ],
+    ids=["flipped bit", "empty", "other cluster", "damaged content", "cut by another tool"],
+)
+def test_an_unusable_snapshot_does_not_count(tmp_path, spoil):
+    spoil(tmp_path)
+    assert observe(tmp_path) is None
+    own(tmp_path, 600)
+    assert (observe(tmp_path).taken_at, observe(tmp_path).doubt) == (NOW - 600, None)
+
+
+@pytest.mark.parametrize("wrap", [bytes, gzip.compress])
+def test_the_mounts_identify_a_snapshot_of_another_tool(tmp_path, wrap):
+    (tmp_path / "raft.snap.gz").write_bytes(wrap(archives.dated(NOW - 60)))
+    assert observe(tmp_path) == Snapshot("raft.snap.gz", NOW - 60, was_read=True)
+    assert observe(tmp_path, mounts=[Mount("secret/", "kv", "another")]) is None
+    assert observe(tmp_path, mounts=DENIED).doubt.permission == DENIED.permission
+
+
+def test_a_large_snapshot_needs_a_manifest(tmp_path, monkeypatch):
+    monkeypatch.setattr(assessment_stores, "MAX_DOWNLOAD", 100)
+    (tmp_path / "raft.snap").write_bytes(archives.dated(NOW - 60))
+    assert observe(tmp_path).doubt
+    name = own(tmp_path, 600).name
+    assert observe(tmp_path) == Snapshot(name, NOW - 600)
+
+
+def test_the_last_restore_test_counts_for_later_snapshots(tmp_path):
+    own(tmp_path, 60)
+    own(tmp_path, 900, test="passed")
+    assert (observe(tmp_path).restored_at, observe(tmp_path).doubt) == (NOW - 900, None)
+    own(tmp_path, 600, test="failed")
+    assert observe(tmp_path).doubt
+
+
+def test_a_damaged_manifest_does_not_hide_older_snapshots(tmp_path):
+    own(tmp_path, 60).with_suffix(".snap.json").write_text("{")
+    assert isinstance(observe(tmp_path), Unknown)
+    name = own(tmp_path, 600).name
+    assert observe(tmp_path).name == name
+
+
+def test_what_was_not_searched_is_unknown(tmp_path):
+    assert observe(tmp_path) is None
+    assert isinstance(observe(tmp_path / "on-the-nodes"), Unknown)
+    (tmp_path / "daily").mkdir()
+    assert isinstance(observe(tmp_path), Unknown)
+
+
+class SimulatedBucket:
+    """Answers as AWS does for a versioned bucket without object lock."""
+
+    def __init__(self, owner="", denied=""):
+        self.owner, self.denied = owner, denied
+
+    def send(self, operation, _action, **arguments):
+        if operation == self.denied or arguments.get("ExpectedBucketOwner", self.owner) != self.owner:
+            raise S3Error("denied", "AccessDenied", 403)
+        answers = {"head_bucket": {"BucketRegion": "eu-west-1"}, "get_bucket_versioning": {"Status": "Enabled"}}
+        if operation not in answers:
+            raise S3Error("no lock", "InvalidRequest", 400)
+        return answers[operation]
+
+
+def observe_bucket(options=BUCKET, **settings):
+    return assessment_stores._observe_bucket(Backups("s3://b", options, None), SimulatedBucket(**settings), "key", KEY)
+
+
+def test_only_aws_can_confirm_the_account_of_a_bucket():
+    assert (observe_bucket().region, observe_bucket().lock) == ("eu-west-1", Lock(is_versioned=True))
+    assert observe_bucket(owner="111122223333").shares_account
+    assert not observe_bucket(owner="444455556666").shares_account
+    assert not observe_bucket(OWN_SERVER, owner="111122223333").shares_account
+
+
+def test_a_denied_request_names_its_permission():
+    assert observe_bucket(denied="get_object_retention").lock.permission == "s3:GetObjectRetention"
+    assert observe_bucket(denied="get_bucket_versioning").lock.permission == "s3:GetBucketVersioning"
