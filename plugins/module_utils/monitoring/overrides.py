@@ -16,6 +16,8 @@ from .rules import check_labels, reject_unknown
 
 THRESHOLD = re.compile(r"(?<=[ (])\(([0-9][0-9. *]*)\)")
 """The adjustable number of an expression is in parentheses, such as (0.5) or (14 * 86400)."""
+_EXPORTED_THRESHOLD = re.compile(r"(?s)\s+unless on \([^)]*\) last_over_time\(\w+_rpo_seconds\[.*")
+"""The end of an expression that prefers a threshold from a metric. An operator's threshold replaces it too."""
 SEVERITIES = ("critical", "warning", "info")
 _KEYS = ("enabled", "threshold", "for", "keep_firing_for", "severity", "labels", "annotations")
 
@@ -125,7 +127,7 @@ def _replace_threshold(expression: str, value: Any) -> str:
     if not (0 < number < 1 if is_ratio else math.isfinite(number) and number >= 0):
         limits = "a ratio between 0 and 1" if is_ratio else "0 or more"
         raise AlertingError(f"The threshold {value!r} must be {limits}. The default is {match[1]}.")
-    return THRESHOLD.sub(f"({number:.15g})", expression)
+    return THRESHOLD.sub(f"({number:.15g})", _EXPORTED_THRESHOLD.sub("", expression))
 
 
 def _link_runbook(rule: Rule, url: str) -> Rule:

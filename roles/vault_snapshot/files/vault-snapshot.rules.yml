@@ -1,5 +1,5 @@
 ---
-# Alerts for the vault_snapshot role. They assume nightly snapshots. If one Prometheus server monitors several Vault
+# Alerts for the vault_snapshot role. They assume at least one run a day. If one Prometheus server monitors several Vault
 # clusters, add a `cluster` label to their targets. The alerts evaluate all nodes of a cluster together, because only
 # the leader takes snapshots.
 groups:
@@ -13,8 +13,13 @@ groups:
           or last_over_time(vault_snapshot_last_run_timestamp_seconds[10m]))
         labels: {}
 
+      # If the agents of a cluster export an objective (vault_rpo), the shortest one is the threshold.
       - alert: VaultSnapshotStale
-        expr: time() - security:vault_snapshot_success:timestamp_seconds > (26 * 3600)
+        expr: >-
+          time() - security:vault_snapshot_success:timestamp_seconds > (26 * 3600)
+          unless on (cluster, vault) last_over_time(vault_snapshot_rpo_seconds[10m])
+          or time() - security:vault_snapshot_success:timestamp_seconds
+          > on (cluster, vault) min by (cluster, vault) (last_over_time(vault_snapshot_rpo_seconds[10m]))
         for: 10m
         labels:
           severity: critical

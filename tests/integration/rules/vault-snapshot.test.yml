@@ -198,3 +198,36 @@ tests:
     promql_expr_test:
       - eval_time: 2h
         expr: group by (cluster) (count_over_time(ALERTS{alertname="VaultSnapshotStale", alertstate="firing"}[1d]))
+
+  - name: Each cluster has its own objective or none, and a standby's objective counts
+    interval: 1m
+    input_series:
+      - {series: 'vault_snapshot_last_success_timestamp_seconds{cluster="short", instance="leader"}', values: '0x1700'}
+      - {series: 'vault_snapshot_rpo_seconds{cluster="short", instance="standby"}', values: '1800x1700'}
+      - {series: 'vault_snapshot_rpo_seconds{cluster="short", instance="leader"}', values: '7200x1700'}
+      - {series: 'vault_snapshot_last_success_timestamp_seconds{cluster="short", vault="nightly"}', values: '0x1700'}
+      - {series: 'vault_snapshot_last_success_timestamp_seconds{cluster="long"}', values: '0x1700'}
+      - {series: 'vault_snapshot_rpo_seconds{cluster="long"}', values: '172800x1700'}
+    promql_expr_test:
+      - {eval_time: 30m, expr: 'ALERTS{alertname="VaultSnapshotStale"}'}
+      - eval_time: 45m
+        expr: &stale group by (cluster, vault) (ALERTS{alertname="VaultSnapshotStale", alertstate="firing"})
+        exp_samples: &short
+          - {labels: '{cluster="short"}', value: 1}
+      - {eval_time: 26h, expr: *stale, exp_samples: *short}
+      - eval_time: 27h
+        expr: *stale
+        exp_samples:
+          - {labels: '{cluster="short"}', value: 1}
+          - {labels: '{cluster="short", vault="nightly"}', value: 1}
+
+  - name: The objective is met while the leader is replaced and an optional destination fails
+    interval: 15m
+    input_series:
+      - {series: 'vault_snapshot_last_success_timestamp_seconds{instance="a"}', values: '0+900x3 stale'}
+      - {series: 'vault_snapshot_rpo_seconds{instance="a"}', values: '1800x3 stale'}
+      - {series: 'vault_snapshot_last_success_timestamp_seconds{instance="b"}', values: '-90000x4 4500+900x8'}
+      - {series: 'vault_snapshot_rpo_seconds{instance="b"}', values: '1800x13'}
+      - {series: 'vault_snapshot_destination_success{instance="b", destination="optional"}', values: '0x13'}
+    promql_expr_test:
+      - {eval_time: 3h, expr: 'count_over_time(ALERTS{alertname="VaultSnapshotStale"}[1d])'}

@@ -50,6 +50,13 @@ def test_each_rule_of_an_alert_has_its_own_changes() -> None:
     assert ({"a", "b"} & set(warning["labels"]), {"a", "b"} & set(critical["labels"])) == ({"a", "b"}, {"a"})
 
 
+def test_a_threshold_replaces_the_objective_of_the_agents() -> None:
+    (rule,) = find(customize(overrides={"VaultSnapshotStale": {"threshold": "7h"}}), "VaultSnapshotStale")
+    assert rule["expr"] == "time() - security:vault_snapshot_success:timestamp_seconds > (25200)"
+    (rule,) = find(customize(overrides={"VaultSnapshotStale": {"for": "1m"}}), "VaultSnapshotStale")
+    assert "vault_snapshot_rpo_seconds" in rule["expr"]
+
+
 def test_a_server_accepts_the_override_of_an_alert_that_it_lacks() -> None:
     assert customize(components=[], overrides={"VaultDown": {"for": "1m"}}) == customize(components=[])
 
