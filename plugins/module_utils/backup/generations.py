@@ -8,7 +8,7 @@ A *key generation* lasts until the next rekey or change of the seal key.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from ..base.errors import FileError
 from ..base.times import format_time
@@ -18,9 +18,10 @@ from ..snapshot.passport import get_passport
 from ..stores.base import StoredSnapshot
 from .catalog import Copy
 
-MAX_REPORTED = 2000
-"""Maximum number of snapshots to examine for a warning. Each snapshot requires one request."""
+MAX_READ = 128
+"""Maximum number of manifests that `estimate_generations` reads."""
 
+_SAMPLES = 32
 _THREADS = 8
 
 
@@ -34,6 +35,47 @@ def read_generations(
         cluster_id: consider only the snapshots of this cluster.
         with_flagged: include flagged snapshots.
     """
+    newest_first = sorted(copies, key=lambda copy: copy.entry.taken_at, reverse=True)
+    return _group(newest_first, dict(enumerate(_read_all(newest_first, cluster_id, with_flagged=with_flagged))))
+
+
+def estimate_generations(
+    copies: Iterable[Copy], cluster_id: str | None, hints: Collection[str] = ()
+) -> dict[str | None, list[StoredSnapshot]]:
+    """Return the groups of `read_generations` from a sample of the manifests. Never delete a snapshot by this result.
+
+    A bisection finds the limits of each generation. Snapshots between two of the same generation count toward it.
+
+    Args:
+        hints: names of snapshots to add to the sample.
+    """
+    with_manifest = (copy for copy in copies if copy.entry.has_manifest)
+    newest_first = sorted(with_manifest, key=lambda copy: copy.entry.taken_at, reverse=True)
+    last = len(newest_first) - 1
+    wanted = sorted({last * step // (_SAMPLES - 1) for step in range(_SAMPLES) if newest_first})
+    wanted += [number for number, copy in enumerate(newest_first) if copy.entry.name in hints and number not in wanted]
+    found: dict[int, str | None] = {}
+    gaps: list[tuple[int, int]] = []
+    while wanted := wanted[: MAX_READ - len(found)]:
+        found.update(zip(wanted, _read_all([newest_first[number] for number in wanted], cluster_id)))
+        gaps = list(zip(sorted(found), sorted(found)[1:]))
+        wanted = [(start + end) // 2 for start, end in gaps if end - start > 1 and found[start] != found[end]]
+    for start, end in gaps:
+        if found[start] and found[start] == found[end]:
+            found.update(dict.fromkeys(range(start, end), found[start]))
+    return _group(newest_first, found)
+
+
+def _group(copies: Sequence[Copy], found: dict[int, str | None]) -> dict[str | None, list[StoredSnapshot]]:
+    generations: dict[str | None, list[StoredSnapshot]] = {}
+    for number in sorted(found):
+        if found[number] != "":
+            generations.setdefault(found[number], []).append(copies[number].entry)
+    return generations
+
+
+def _read_all(copies: Sequence[Copy], cluster_id: str | None, *, with_flagged: bool = False) -> list[str | None]:
+    """Return the generation of each copy: "" if the copy does not count, and None if its manifest is unreadable."""
 
     def read(copy: Copy) -> str | None:
         try:
@@ -44,15 +86,10 @@ def read_generations(
         return "" if is_other_cluster or (manifest.get("flagged") and not with_flagged) else _get_generation(manifest)
 
     def read_share(start: int) -> list[str | None]:
-        return [read(copy) for copy in newest_first[start::_THREADS]]
+        return [read(copy) for copy in copies[start::_THREADS]]
 
-    newest_first = sorted(copies, key=lambda copy: copy.entry.taken_at, reverse=True)
-    generations: dict[str | None, list[StoredSnapshot]] = {}
-    shares = [start_in_thread(read_share, start) for start in range(_THREADS)]
-    for number, copy in enumerate(newest_first):
-        if (generation := shares[number % _THREADS].result()[number // _THREADS]) != "":
-            generations.setdefault(generation, []).append(copy.entry)
-    return generations
+    shares = [start_in_thread(read_share, start) for start in range(min(_THREADS, len(copies)))]
+    return [shares[number % _THREADS].result()[number // _THREADS] for number in range(len(copies))]
 
 
 def describe_previous(snapshots: Sequence[StoredSnapshot], store: str) -> str:
@@ -69,7 +106,7 @@ def describe_later_rekey(chosen: Copy, manifest: Manifest, copies: Iterable[Copy
     """Return a warning if a later snapshot of the cluster needs different keys than the chosen snapshot, or None."""
     own = _get_generation(manifest)
     newer = [copy for copy in copies if own and copy.entry.taken_at > chosen.entry.taken_at]
-    generations = read_generations(newer[:MAX_REPORTED], manifest.get("cluster_id"))
+    generations = estimate_generations(newer, manifest.get("cluster_id"))
     before = generations.pop(own, [chosen.entry])[0].taken_at
     changed = [entry.taken_at for name, entries in generations.items() if name for entry in entries]
     after = min((time for time in changed if time > before), default=None)

@@ -249,13 +249,13 @@ class _Run:
         self._set_result(snapshot)
         for upload in self.uploads:
             if upload.verified:
+                newest = set(self.state.own_generations.get(upload.label, {}).values())
                 if self.report.ok:
                     own_names = set(self.state.own_snapshots[upload.label])
-                    newest = set(self.state.own_generations[upload.label].values())
                     forget = partial(self._forget, upload.label)
                     cluster_id = source.origin.cluster_id
                     upload.maintain(partial(upload.prune, self.started, cluster_id, own_names, forget, newest))
-                upload.maintain(upload.report_generations)
+                upload.maintain(partial(upload.report_generations, newest))
 
     def _remember(self) -> None:
         """Add the verified copies of a healthy snapshot to this host's state."""

@@ -8,10 +8,13 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
+from functools import lru_cache
+from types import SimpleNamespace
+from typing import cast
 
 from ..base.errors import FileError, NewerFormatError
 from ..snapshot.manifest import Manifest
-from ..snapshot.names import UNKNOWN_TIME
+from ..snapshot.names import UNKNOWN_TIME, cluster_in_name
 from ..stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, get_restore_test_name
 from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, affects_one_item, get_time, may_affect_one_item
 from .generations import read_generations
@@ -19,6 +22,15 @@ from .retention import Retention, select_for_deletion
 
 MAX_FAILED_DELETIONS = 3
 """This many consecutive failures, other than refusals, indicate a problem with the store itself."""
+
+MAX_DELETED = 500
+"""Maximum number of snapshots that one run deletes. Each costs a request for its manifest."""
+
+MAX_UNCOUNTED = 100
+"""The search for valid snapshots ends after this many others. A snapshot that a rule might then need is kept."""
+
+MAX_UNDELETABLE = 50
+"""The search for snapshots to delete ends after this many that must stay, such as those of another cluster."""
 
 
 def select_expired(
@@ -40,6 +52,8 @@ def select_expired(
     twice: first counting all valid snapshots, then counting only those that this host took. A snapshot is deleted only
     if both passes select it.
 
+    The number of requests depends on the rules and on the limits above. What a run does not examine stays.
+
     Args:
         entries: all snapshots in the store, newest first.
         cluster_id: ID of the cluster, which a restore preserves.
@@ -50,17 +64,13 @@ def select_expired(
     Raises:
         FileError: the store cannot be read.
     """
-    generations = read_generations(Copy(store, entry) for entry in entries if rule.keep_key_generations)
-    protected = set(generations.pop(None, ()))
-    protected.update(entry for entry in entries if rule.keep_key_generations and entry.name in newest)
-    for snapshots in generations.values():
-        protected.update([snapshots[0], *[entry for entry in snapshots if entry.name in own_names][:1]])
-    # A forged manifest can cause a healthy snapshot of this host to be flagged.
-    flagged = set(entries).difference(*generations.values()) if rule.keep_key_generations else set()
-    own_flagged = (Copy(store, entry) for entry in flagged if entry.name in own_names)
-    protected.update(snapshots[0] for snapshots in read_generations(own_flagged, with_flagged=True).values())
-
+    # Neighbors of the same size are compared with each other, and would be read many times.
+    store = cast("Store", SimpleNamespace(label=store.label, read_manifest=lru_cache(64)(store.read_manifest)))
+    protected = {entry for entry in entries if rule.keep_key_generations and entry.name in newest}
     failures: set[StoredSnapshot] = set()
+    uncounted: list[StoredSnapshot] = []
+    own_clusters = {None, *map(cluster_in_name, own_names)}
+    other_clusters: set[str | None] = set()
 
     def is_own(entry: StoredSnapshot, manifest: Manifest | None) -> bool:
         recorded = (manifest or {}).get("cluster_id")
@@ -75,14 +85,24 @@ def select_expired(
         on_skip(copy, str(error))
 
     def is_valid(entry: StoredSnapshot) -> bool:
+        # A cluster with another name that shares the store must not use up the limit.
+        cluster = cluster_in_name(entry.name)
+        if len(uncounted) >= MAX_UNCOUNTED or cluster in other_clusters:
+            protected.add(entry)
+            return False
         copy = Copy(store, entry, entries)
         try:
             manifest = copy.compared_manifest()
         except FileError as error:
             skip(copy, error)
-            return False
-        failures.clear()
-        return manifest is not None and not manifest.get("flagged") and is_own(entry, manifest)
+        else:
+            failures.clear()
+            if manifest is not None and not manifest.get("flagged") and is_own(entry, manifest):
+                return True
+            if cluster not in own_clusters and (manifest or {}).get("cluster_id") not in (None, cluster_id):
+                other_clusters.add(cluster)
+        uncounted.append(entry)
+        return False
 
     def may_delete(entry: StoredSnapshot) -> bool:
         copy = Copy(store, entry)
@@ -100,7 +120,52 @@ def select_expired(
     dated = [entry for entry in entries if entry.taken_at != UNKNOWN_TIME]
     expired = select_for_deletion(dated, now, rule, is_valid)
     confirmed = set(select_for_deletion(dated, now, rule, lambda entry: entry.name in own_names))
-    return [entry for entry in expired if entry in confirmed and entry not in protected and may_delete(entry)]
+    protected.update(entry for entry in expired if other_clusters and cluster_in_name(entry.name) in other_clusters)
+    candidates = [entry for entry in expired if entry in confirmed and entry not in protected]
+    deletable = _examine(candidates, own_names, now, may_delete)
+    if rule.keep_key_generations and deletable:
+        deletable -= _find_last_of_generations(store, entries, deletable, own_names)
+    return [entry for entry in candidates if entry in deletable]
+
+
+def _examine(
+    candidates: list[StoredSnapshot],
+    own_names: Collection[str],
+    now: datetime,
+    may_delete: Callable[[StoredSnapshot], bool],
+) -> set[StoredSnapshot]:
+    """Return the candidates that pass `may_delete`, within MAX_DELETED and MAX_UNDELETABLE."""
+    # The newest have just expired. The others get a new order in each run, so that those that stay block none for long.
+    recent = set(candidates[-MAX_UNDELETABLE // 2 :])
+    ordered = sorted(candidates, key=lambda one: (one not in recent, one.name not in own_names, hash((one.name, now))))
+    deletable: set[StoredSnapshot] = set()
+    for number, entry in enumerate(ordered):
+        if len(deletable) >= MAX_DELETED or number - len(deletable) >= MAX_UNDELETABLE:
+            break
+        if may_delete(entry):
+            deletable.add(entry)
+    return deletable
+
+
+def _find_last_of_generations(
+    store: Store, entries: Sequence[StoredSnapshot], deletable: set[StoredSnapshot], own_names: Collection[str]
+) -> set[StoredSnapshot]:
+    """Return the snapshots for which no newer one of the same key generation is found, in the store or of this host.
+
+    Only the snapshots to delete, their successors and the newest are read. Reading fewer can only keep more.
+    """
+    sample = {*deletable, *entries[:1]}
+    for listing in (entries, [entry for entry in entries if entry.name in own_names]):
+        sample.update(newer for newer, entry in zip(listing, listing[1:]) if entry in deletable)
+    copies = [Copy(store, entry) for entry in entries if entry in sample]
+    generations = read_generations(copies)
+    protected = set(generations.pop(None, ()))
+    for snapshots in generations.values():
+        protected.update([snapshots[0], *[entry for entry in snapshots if entry.name in own_names][:1]])
+    # A forged manifest can cause a healthy snapshot of this host to be flagged.
+    flagged = sample.difference(*generations.values())
+    own_flagged = (copy for copy in copies if copy.entry in flagged and copy.entry.name in own_names)
+    return protected | {snapshots[0] for snapshots in read_generations(own_flagged, with_flagged=True).values()}
 
 
 def delete_snapshots(store: Store, entries: Sequence[StoredSnapshot]) -> Iterator[str]:

@@ -30,7 +30,7 @@ from ..stores.base import Store, StoredSnapshot
 from ..stores.encrypted import EncryptedStore
 from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
 from .download import Source, file_name
-from .generations import MAX_REPORTED, describe_previous, read_generations
+from .generations import describe_previous, estimate_generations
 from .pruning import delete_snapshots, select_expired
 from .settings import Destination
 
@@ -296,12 +296,10 @@ class Upload:
             self.prune_problem = str(error)
             self.warnings.append(f"Cannot delete old snapshots from {self.label}: {error}")
 
-    def report_generations(self) -> None:
-        """Warn about retained snapshots that need previous key shares or a previous seal key."""
+    def report_generations(self, newest: Collection[str] = ()) -> None:
+        """Warn about retained snapshots that need previous keys. For `newest`, see `select_expired`."""
         current = get_passport(self._manifest)["key_generation"]
-        generations = read_generations(
-            self._list_copies()[:MAX_REPORTED] if current else (), self._manifest["cluster_id"]
-        )
+        generations = estimate_generations(self._list_copies() if current else (), self._manifest["cluster_id"], newest)
         self.previous_generations = [entries for name, entries in generations.items() if name not in (None, current)]
         self.warnings += [describe_previous(entries, self.label) for entries in self.previous_generations]
         if unknown := generations.get(None):

@@ -1,0 +1,92 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Count the requests for manifests with the snapshots of a day and of 90 days. S3 is emulated.
+
+    python -m benchmarks.manifests
+
+Each run starts without state, like a new leader or a pod. The retention keeps all but the oldest snapshot.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timedelta, timezone
+from typing import Any
+from unittest.mock import patch
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from benchmarks._measure import BenchmarkError, Cost, Row, main, note, vault_version
+from benchmarks.backup import destination
+from lab import Lab
+from lab.vault import VaultCluster
+
+SIZES = (96, 8640)
+QUARTER = timedelta(minutes=15)
+
+
+def back_up(lab: Lab, cluster: VaultCluster, store: dict[str, Any], now: datetime) -> dict[str, Any]:
+    """Run a backup, and return its manifest."""
+    config = {
+        "vault": {"url": cluster.leader().address, "ca_cert": str(cluster.ca_file), "token": cluster.root_token},
+        "destinations": [store],
+        "state_directory": tempfile.mkdtemp(dir=lab.directory),
+    }
+    report = run_job(config, {}, now=lambda: now)
+    if report.result != "success" or len(report.destinations[0]["pruned"]) != ("retention" in store):
+        raise BenchmarkError(f"the backup failed: {report}")
+    return dict(report.snapshot or {})
+
+
+def put_snapshots(lab: Lab, bucket: str, count: int, manifest: dict[str, Any], now: datetime) -> None:
+    """Store a snapshot for every quarter of an hour, with copies of a real manifest."""
+    s3 = lab.moto.s3()
+
+    def put(number: int) -> None:
+        taken_at = now - number * QUARTER
+        name = f"{manifest['name'].rpartition('-')[0]}-{taken_at:%Y%m%dT%H%M%SZ}.snap"
+        fields = {"name": name, "taken_at": taken_at.isoformat(), "sha256": f"{number:064x}"}
+        s3.put_object(Bucket=bucket, Key=f"many/{name}", Body=b"x" * (1 + number % 500))
+        s3.put_object(Bucket=bucket, Key=f"many/{name}.json", Body=json.dumps({**manifest, **fields}).encode())
+
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(put, range(1, count + 1)))
+
+
+def measure_size(lab: Lab, cluster: VaultCluster, count: int) -> Iterator[tuple[str, int, Cost]]:
+    """Yield the number of requests for manifests, and the cost, of a backup and of ``latest``."""
+    bucket, now = f"snapshots-{count}", datetime.now(timezone.utc).replace(microsecond=0)
+    lab.moto.create_bucket(bucket)
+    options = {**destination(lab, "many"), "bucket": bucket}
+    put_snapshots(lab, bucket, count, back_up(lab, cluster, {**options, "prefix": "first"}, now), now)
+    store, retention = open_store(options), {"max_age_days": (count - 0.5) / 96, "min_count": 7}
+    for title, step in (
+        ("a backup", lambda: back_up(lab, cluster, {**options, "retention": retention}, now)),
+        ("latest", lambda: fetch([store], "latest", lab.directory / f"{count}.snap", 3, now)),
+    ):
+        with patch.object(type(store), "read_manifest", autospec=True, side_effect=type(store).read_manifest) as read:
+            start, cpu = time.perf_counter(), time.process_time()
+            step()
+            yield title, read.call_count, Cost(time.perf_counter() - start, time.process_time() - cpu)
+
+
+def measure() -> Iterator[Row]:
+    with Lab() as lab:
+        note(vault_version())
+        cluster = lab.cluster(nodes=1)
+        cluster.initialize()
+        small, large = (list(measure_size(lab, cluster, count)) for count in SIZES)
+    for (title, few, small_cost), (_title, many, cost) in zip(small, large, strict=True):
+        yield Row(f"manifests for {title}, {SIZES[0]} snapshots", few, "requests", ours=small_cost)
+        yield Row(f"manifests for {title}, {SIZES[1]} snapshots", many, "requests", few, ours=cost)
+
+
+if __name__ == "__main__":
+    sys.exit(main(measure))
