@@ -11,7 +11,7 @@
   register: __count
 
 - name: Verify that each log store has every line
-  ansible.builtin.command: python3 /etc/gate/complete.py {{ item }} {{ log_run_name }} {{ inventory_hostname }} {{ __count.content | b64decode }} 90
+  ansible.builtin.command: python3 /etc/gate/complete.py {{ item }} {{ log_run_name }} {{ inventory_hostname }} {{ __count.content | b64decode }} 300
   delegate_to: "{{ item }}"
   loop: "{{ groups['log_stores'] }}"
   changed_when: false

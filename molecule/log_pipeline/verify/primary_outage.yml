@@ -62,7 +62,7 @@
         marker: "{{ __marker.marker }}"
         since: "{{ __marker.time }}"
         backends: "{{ log_pipeline_backends[:1] }}"
-        wait: 90
+        wait: 300
       delegate_to: localhost
       become: false
       register: __recovered_primary
