@@ -116,6 +116,10 @@ class ResponseTooLargeError(LogsError):
     """A backend's response exceeds the size limit. A request for fewer lines may succeed."""
 
 
+class ProtectionError(CustodesError):
+    """protect_vault refuses to continue. The message includes the reason and the next step."""
+
+
 class QuorumError(CustodesError):
     """The quorum recovery was refused or failed. The message includes the reason and the next step."""
 

@@ -180,7 +180,7 @@ class Content:
         return _shorten(str(value)) if value and name in _OUTSIDE_FILES else value
 
     def _add_certificates(self, name: str, path: str) -> Template:
-        content = _read_certificates(Path(path).expanduser())
+        content = read_certificates(Path(path).expanduser())
         while self.certificates.setdefault(name, content) != content:
             name = f"other-{name}"
         return refer_to(name)
@@ -241,7 +241,7 @@ def _shorten(path: str) -> str:
     return f"~{path.removeprefix(home)}" if home and path.startswith(f"{home}/") else path
 
 
-def _read_certificates(path: Path) -> bytes:
+def read_certificates(path: Path) -> bytes:
     """Return only the certificates of a file or a directory, because a PEM file may also have a private key."""
     try:
         files = sorted(file for file in path.iterdir() if file.is_file()) if path.is_dir() else [path]

@@ -64,6 +64,23 @@ def read_config(server: ServerProcess, seal_type: str) -> ServerConfig:
     return ServerConfig(readable=False)
 
 
+def read_options(server: ServerProcess) -> tuple[dict[str, Any], dict[str, dict[str, Any]]]:
+    """Return the options of a server, and those of each seal by its type. They may be secret. Raises nothing."""
+    settings: dict[str, Any] = {}
+    seals: dict[str, dict[str, Any]] = {}
+    with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
+        for text in _read_files(server.arguments):
+            if text.lstrip().startswith("{"):
+                content = load_json(text)
+                settings.update({**content, **_merge(_merge(content.get("storage")).get("raft"))})
+                seals.update({kind: _merge(seal) for kind, seal in _merge(content.get("seal")).items()})
+            else:
+                settings.update(read_settings(text))
+                stanzas = read_stanzas(text).items()
+                seals.update({header.split('"')[1]: seal for header, seal in stanzas if header.startswith("seal")})
+    return settings, seals
+
+
 def _read_files(arguments: Sequence[str]) -> Iterator[str]:
     for path in map(Path, re.findall("\0--?config[=\0]([^\0]+)", "\0".join(arguments))):
         files = sorted(file for file in path.iterdir() if file.suffix in (".hcl", ".json")) if path.is_dir() else [path]

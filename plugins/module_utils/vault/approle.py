@@ -85,10 +85,10 @@ def _call(client: VaultClient, method: str, path: str, body: Any = None, require
     return data
 
 
-def _read(client: VaultClient, path: str, body: Any = None, required: str = "") -> Optional[dict[str, Any]]:
+def read_data(client: VaultClient, path: str, body: Any = None, required: str = "", method: str = "GET") -> Optional[dict[str, Any]]:
     """Return the ``data`` of a path, or None if it does not exist. A lookup has a `body`. Raises VaultError."""
     try:
-        return _call(client, "POST" if body else "GET", path, body, required)
+        return _call(client, "POST" if body else method, path, body, required)
     except VaultApiError as error:
         if error.status == 404:
             return None
@@ -97,8 +97,9 @@ def _read(client: VaultClient, path: str, body: Any = None, required: str = "") 
 
 def set_policy(client: VaultClient, name: str, text: str, write: bool) -> bool:
     """Set the text of an ACL policy. Return whether it changes, even if `write` is False. Raises VaultError."""
-    current = _read(client, f"sys/policies/acl/{name}")
-    if current is not None and current.get("policy") == text:
+    current = read_data(client, f"sys/policies/acl/{name}")
+    # protect_vault marks its policies in a first comment line, which must stay.
+    if current is not None and re.sub(r"\A# Managed by .*\n", "", current.get("policy") or "") == text:
         return False
     if write:
         client.request("PUT", f"sys/policies/acl/{name}", json={"policy": text})
@@ -107,7 +108,7 @@ def set_policy(client: VaultClient, name: str, text: str, write: bool) -> bool:
 
 def enable(client: VaultClient, mount: str, write: bool) -> bool:
     """Enable AppRole at this mount if necessary. Return whether anything changed. Raises VaultError."""
-    mounts = _read(client, "sys/auth") or {}
+    mounts = read_data(client, "sys/auth") or {}
     if f"{mount.strip('/')}/" in mounts:
         return False
     if write:
@@ -115,19 +116,24 @@ def enable(client: VaultClient, mount: str, write: bool) -> bool:
             client.request("POST", f"sys/auth/{mount}", json={"type": "approle"})
         except VaultApiError:
             # Another host of the same play may have enabled it in the meantime.
-            if f"{mount.strip('/')}/" not in (_read(client, "sys/auth") or {}):
+            if f"{mount.strip('/')}/" not in (read_data(client, "sys/auth") or {}):
                 raise
     return True
 
 
 def set_role(client: VaultClient, mount: str, name: str, desired: Mapping[str, Any], write: bool) -> bool:
     """Set these options of the AppRole and keep the others. Return whether anything changed. Raises VaultError."""
-    current = _read(client, f"auth/{mount}/role/{name}")
-    if current is not None and all(_is_same_value(current.get(option), value) for option, value in desired.items()):
+    current = read_data(client, f"auth/{mount}/role/{name}")
+    if current is not None and has_options(current, desired):
         return False
     if write:
         client.request("POST", f"auth/{mount}/role/{name}", json=dict(desired))
     return True
+
+
+def has_options(current: Mapping[str, Any], desired: Mapping[str, Any]) -> bool:
+    """Return whether an AppRole has these options."""
+    return all(_is_same_value(current.get(option), value) for option, value in desired.items())
 
 
 def _is_same_value(current: Any, desired: Any) -> bool:
@@ -162,10 +168,10 @@ def check_secret_id_ttl(client: VaultClient, mount: str, ttl: int) -> None:
         raise VaultConfigError(f"Cannot use secret_id_ttl {ttl}: it is negative. Nothing was changed. Use 0 or more.")
     if ttl == 0:
         return
-    exists = f"{mount.strip('/')}/" in (_read(client, "sys/auth") or {})
+    exists = f"{mount.strip('/')}/" in (read_data(client, "sys/auth") or {})
     # A mount that does not exist yet will get the server's limit. Read that limit from the token mount, which reports
     # it unless an operator has tuned that mount.
-    tuning = _read(client, f"sys/auth/{mount.strip('/') if exists else 'token'}/tune") or {}
+    tuning = read_data(client, f"sys/auth/{mount.strip('/') if exists else 'token'}/tune") or {}
     maximum = tuning.get("max_lease_ttl")
     if isinstance(maximum, int) and 0 < maximum < ttl:
         raise VaultConfigError(
@@ -202,7 +208,7 @@ def snapshot_role(policy: str, bound_cidrs: Sequence[str], secret_id_ttl: int) -
 
 def role_id(client: VaultClient, mount: str, name: str) -> Optional[str]:
     """Return the role ID, or None if the role does not exist. Raises VaultError."""
-    data = _read(client, f"auth/{mount}/role/{name}/role-id", required="role_id")
+    data = read_data(client, f"auth/{mount}/role/{name}/role-id", required="role_id")
     return str(data["role_id"]) if data else None
 
 
@@ -228,14 +234,14 @@ def new_secret_id(
 
 def look_up_secret_id(client: VaultClient, mount: str, name: str, secret_id: str) -> Optional[dict[str, Any]]:
     """Return the metadata of a secret ID, or None if the role does not have this secret ID. Raises VaultError."""
-    return _read(client, f"auth/{mount}/role/{name}/secret-id/lookup", {"secret_id": secret_id}) or None
+    return read_data(client, f"auth/{mount}/role/{name}/secret-id/lookup", {"secret_id": secret_id}) or None
 
 
 def destroy_replaced(client: VaultClient, mount: str, name: str, metadata: Mapping[str, Any], write: bool) -> bool:
     """Destroy the predecessor of the secret ID with this metadata. Return whether it existed. Raises VaultError."""
     accessor = (metadata.get("metadata") or {}).get("replaces")
     path, body = f"auth/{mount}/role/{name}/secret-id-accessor", {"secret_id_accessor": accessor}
-    if not accessor or not _read(client, f"{path}/lookup", body):
+    if not accessor or not read_data(client, f"{path}/lookup", body):
         return False
     if write:
         client.request("POST", f"{path}/destroy", json=body)

@@ -10,7 +10,7 @@
     - not ansible_check_mode
     - >-
       __vault_snapshot_installed is changed or __vault_snapshot_configured is changed or __vault_snapshot_credentials_written is changed
-      or __vault_snapshot_packages_installed is changed or __vault_snapshot_access_changed
+      or __vault_snapshot_packages_installed is changed or __vault_snapshot_access_changed or __vault_snapshot_is_requested | default(false)
       or __vault_snapshot_units is changed or __vault_snapshot_last_run.status.Result != 'success'
   block:
     - name: Take a snapshot

@@ -1,0 +1,208 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run a step of protect_vault on the controller. The decisions are in module_utils/protection/plan.py."""
+
+from __future__ import annotations
+
+import base64
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleError, AnsiblePromptInterrupt, AnsiblePromptNoninteractive
+from ansible.module_utils.basic import missing_required_lib
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.action.secret_prompt import FinalLineBreak
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
+from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import (
+    Redactor,
+    list_values,
+    mask_values,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, plan, proof
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.history import History
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
+
+SPEC: dict[str, dict[str, Any]] = {
+    "step": {"type": "str", "required": True, "choices": ["prepare", "prove"]},
+    "options": {"type": "dict", "required": True},
+}
+_PREFIX = "custodes.security_dr."
+_ENVIRONMENT = {"url": "ADDR", "ca_cert": "CACERT", "tls_server_name": "TLS_SERVER_NAME", "namespace": "NAMESPACE"}
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    _variables: dict[str, Any]
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        args, self._variables = self.validate_argument_spec(argument_spec=SPEC)[1], task_vars or {}
+        if not self._task.no_log:
+            return {"failed": True, "msg": "Cannot run this step: its result has secrets. Set no_log: true."}
+        if HVAC_IMPORT_ERROR is not None:
+            return {"problem": missing_required_lib("hvac")}
+        options = _to_plain(args["options"])
+        try:
+            if args["step"] == "prepare":
+                return self._prepare(options)
+            verdict = proof.prove(
+                {**options, **({"key_shares": []} if self._task.check_mode else {})}, self, os.environ
+            )
+            text = _hide(verdict.text, options["store"], [options["key_shares"], options["login"].get("secret_id")])
+            return {**verdict._asdict(), "text": text, "changed": verdict.is_proven and bool(options["key_shares"])}
+        finally:
+            self.cleanup(force=True)
+
+    def _prepare(self, options: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the plan, or ``problem``. A failed task would hide its message."""
+        preparation, given = None, {}
+        try:
+            given = self._read_settings(options["nodes"])
+            site = self._read_site(options, given)
+            with auth.session(Connection.from_options(site.admin), site.admin) as client:
+                preparation = plan.Preparation(site, client)
+                return {**preparation.run(), "problem": ""}
+        except (CustodesError, AnsibleError, ValueError) as error:
+            done = preparation.done if preparation else []
+            message = _hide(str(error), given, preparation.secrets if preparation else [])
+            state = f"These steps are done: {'; '.join(done)}." if done else "Nothing was changed."
+            return {"changed": bool(done), "problem": f"{message.replace(' Nothing was changed.', '')} {state}"}
+
+    def _read_settings(self, nodes: list[str]) -> dict[str, Any]:
+        """Return the variables of the cluster. They may belong to the group all, or only to the group vault."""
+        names = (*plan.SETTINGS, "vault_protect_vault", "vault_recovery_kubernetes")
+        names += tuple(f"vault_recovery_{name}" for name in ("ca_cert", "tls_server_name", "resolve"))
+        settings = {key: one for host in ("localhost", *nodes[:1]) for key, one in self._read(host, names).items()}
+        stores = settings["vault_store"] = parse_stores(settings.get("vault_store"), "vault_store")
+        for store in (one for one in stores if one.get("ca_cert")):
+            store["ca_cert"] = controller_path(store["ca_cert"])
+        return settings
+
+    def _read(self, host: str, names: tuple[str, ...]) -> dict[str, Any]:
+        variables = self._variables["hostvars"][host]
+        return {
+            name: value for name in names if name in variables and (value := _to_plain(variables[name])) is not None
+        }
+
+    def _read_site(self, options: Mapping[str, Any], settings: dict[str, Any]) -> plan.Site:
+        hosts = {}
+        for name in {name for group in ("nodes", "agents", "testers") for name in options[group]}:
+            result = _to_plain(self._variables["hostvars"][name][options["facts"]])
+            if "host" not in result:
+                raise ProtectionError(f"Cannot inspect {name}: {result.get('msg')}")
+            hosts[name] = Host(name, self._read(name, agents.VARIABLES), result["host"])
+        nodes, agent_hosts, testers = ([hosts[name] for name in options[key]] for key in ("nodes", "agents", "testers"))
+        path = Path(controller_path(settings.get("vault_kit_directory") or "vault-kit"))
+
+        def open_kit(password: str | None, cluster_id: str) -> Mapping[str, Any]:
+            return read_kit(path, None if password is None else VaultCipher(self._templar, password), cluster_id)
+
+        admin, extra, check_mode = _read_admin(settings, nodes), options["extra"], self._task.check_mode
+        say = Display().display
+        return plan.Site(settings, admin, _ask, say, open_kit, nodes, agent_hosts, testers, extra, check_mode)
+
+    def read_history(self, directory: str) -> History | None:
+        """See `proof.Node`."""
+        facts = self._call(f"{_PREFIX}vault_protection_host_info", directories=[directory])["host"]
+        history: History | None = facts["directories"].get(directory)
+        return history
+
+    def fetch(self, path: str, dest: Path, *, as_root: bool) -> None:
+        """See `proof.Node`."""
+        if as_root:
+            with new_file(dest) as file:
+                file.write(base64.b64decode(self._call("ansible.builtin.slurp", src=path)["content"]))
+            return
+        try:
+            self._connection.fetch_file(path, str(dest))
+        except AnsibleError as error:
+            raise ProtectionError(f"Cannot copy {path} from the node: {error}") from error
+
+    def put(self, source: Path, path: str) -> None:
+        """See `proof.Node`."""
+        owner = self._call("ansible.builtin.stat", path=str(Path(path).parent), follow=True)["stat"]
+        content = base64.b64encode(source.read_bytes()).decode()
+        self._call(f"{_PREFIX}safe_file", path=path, content=content, mode="0600", uid=owner["uid"], gid=owner["gid"])
+
+    def _call(self, module: str, **options: Any) -> dict[str, Any]:
+        try:
+            result: dict[str, Any] = self._execute_module(module, options, task_vars=self._variables)
+        except AnsibleError as error:
+            result = {"failed": True, "msg": str(error)}
+        if result.get("failed"):
+            raise ProtectionError(f"The module {module} failed on {self._task.delegate_to}: {result.get('msg')}")
+        return result
+
+
+def _read_admin(settings: Mapping[str, Any], nodes: list[Host]) -> dict[str, Any]:
+    """Return the options of the controller's connection and login. Raises CustodesError."""
+    admin = {name: read_variable(os.environ, variable) for name, variable in _ENVIRONMENT.items()}
+    for name in ("ca_cert", "tls_server_name", "resolve", "kubernetes"):
+        admin[name] = settings.get(f"vault_recovery_{name}") or admin.get(name)
+    options: dict[str, Any] = {
+        name: value for name, value in {**admin, **settings.get("vault_protect_vault", {})}.items() if value
+    }
+    if unknown := sorted(options.keys() - {*CONNECTION_SPEC, *AUTH_SPEC}):
+        raise ProtectionError(
+            f"vault_protect_vault has {len(unknown)} unknown options. Use those of the Vault modules."
+        )
+    if options.get("ca_cert"):
+        options["ca_cert"] = controller_path(options["ca_cert"])
+    if options.get("kubernetes"):
+        spec = {"kubernetes": CONNECTION_SPEC["kubernetes"]}
+        checked = ArgumentSpecValidator(spec).validate({"kubernetes": controller_kubeconfig(options["kubernetes"])})
+        if checked.error_messages:
+            raise ProtectionError(f"Cannot use vault_recovery_kubernetes: {'; '.join(checked.error_messages)}.")
+        pods = open_statefulset(checked.validated_parameters["kubernetes"])
+        return {**options, "kubernetes": pods.options, "url": next(iter(pods.urls.values()))}
+    if not nodes:
+        raise ProtectionError(
+            "The inventory group vault has no hosts. Select the inventory with -i, or set vault_recovery_kubernetes."
+        )
+    return {**options, "url": options.get("url") or nodes[0].configured_address}
+
+
+def _ask(question: str, is_secret: bool) -> str | None:
+    prompt = f"{question}{' (input is hidden)' if is_secret else ''}:"
+    try:
+        return decode_text(Display().prompt_until(prompt, private=is_secret, complete_input=FinalLineBreak()))
+    except AnsiblePromptNoninteractive:
+        return None
+    except AnsiblePromptInterrupt:
+        raise ProtectionError("The prompt was interrupted.") from None
+
+
+def _hide(message: str, options: Mapping[str, Any], secrets: list[Any]) -> str:
+    login = [options.get("vault_protect_vault", {}).get(name) for name, spec in AUTH_SPEC.items() if spec.get("no_log")]
+    # Masking a very short answer would garble the message, and show where the answer occurs in it.
+    values = [value for value in list_values([secrets, login]) if len(value) >= 8]
+    return str(mask_values(Redactor(options).text(message), values))
+
+
+def _to_plain(value: Any) -> Any:
+    """Return a variable with Python's own types. This also renders its templates and decrypts it."""
+    if isinstance(value, Mapping):
+        return {str(name): _to_plain(item) for name, item in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [_to_plain(item) for item in value]
+    return value if value is None or isinstance(value, (bool, int, float)) else "".join(str(value))

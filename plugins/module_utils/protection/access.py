@@ -1,0 +1,226 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Plan and create the objects in Vault: the canary, and one policy and AppRole for each job."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple, Optional
+
+from ..base.errors import ProtectionError, VaultApiError, VaultPermissionError
+from ..base.times import parse_time
+from ..offline.node import CLIENT_ADDRESS
+from ..vault import approle
+from ..vault.client import VaultClient
+from .names import AUTH_MOUNT, CANARY, KV_MOUNT, MARK, RECOVERY, RESTORE_TEST, ROLES, SNAPSHOT, get_policy_name
+from .names import get_role_path as role_path
+
+Login = dict[str, str]
+Rules = dict[str, str]
+"""Capabilities, separated by spaces, by path."""
+
+_CANARY_PATH, _CANARY_DATA = CANARY.replace("/", "/data/", 1), {"value": "ok"}
+_UPGRADE_SECONDS = 30
+
+ADMINISTRATOR: Rules = {
+    **dict.fromkeys(("sys/mounts", "sys/auth", "sys/storage/raft/configuration"), "read"),
+    f"sys/mounts/{KV_MOUNT}": "update",
+    f"sys/mounts/{KV_MOUNT}/tune": "update",
+    f"sys/auth/{AUTH_MOUNT}": "update sudo",
+    f"sys/auth/{AUTH_MOUNT}/tune": "update sudo",
+    _CANARY_PATH: "create read update",
+    **{f"sys/policies/acl/{get_policy_name(role)}": "create read update" for role in ROLES},
+    **{role_path(role): "create read update" for role in ROLES},
+    **{f"{role_path(role)}/role-id": "read" for role in ROLES},
+    **{f"{role_path(role)}/secret-id{end}": "update" for role in ROLES for end in ("", "/lookup")},
+}
+
+_SHARED: Rules = {_CANARY_PATH: "read", "sys/mounts": "read", "sys/auth": "read", "auth/token/revoke-self": "update"}
+_VERIFY: Rules = {
+    **dict.fromkeys(("sys/storage/raft/autopilot/state", "sys/storage/raft/configuration"), "read"),
+    **dict.fromkeys(("auth/token/lookup-self", "sys/internal/ui/resultant-acl"), "read"),
+    "sys/audit": "read sudo",
+    "sys/leases/lookup/*": "list sudo",
+    "sys/namespaces/*": "list read",
+    "auth/token/accessors/": "list sudo",
+    "identity/entity/id": "list",
+    "identity/entity/id/+": "read",
+    # These lookups are POST requests, but they change nothing.
+    **dict.fromkeys(("sys/audit-hash/*", "sys/leases/lookup", "auth/token/lookup-accessor"), "update"),
+}
+_REVIEW: dict[str, Rules] = {
+    "kv2": {"metadata/*": "read"},
+    "transit": {"keys/+": "read"},
+    "pki": {"certs": "list"},
+    "database": {"config/": "list"},
+    "approle": {"role/+/secret-id": "list", "role/+/secret-id-accessor/lookup": "update"},
+}
+"""By type of mount. A wildcard for the mount would also match the secrets of KV version 1."""
+_COUNT: dict[str, Rules] = {"kv2": {"metadata/*": "list"}, "kv1": {"*": "list"}}
+
+
+class Change(NamedTuple):
+    """A line of the plan, and its POST request."""
+
+    text: str
+    path: str
+    body: Mapping[str, Any]
+
+
+def check_permissions(client: VaultClient) -> None:
+    """Raise ProtectionError with the policy that the token lacks, or VaultError."""
+    granted = client.request("POST", "sys/capabilities-self", json={"paths": list(ADMINISTRATOR)}).get("data") or {}
+    missing = {
+        path: needed
+        for path, needed in ADMINISTRATOR.items()
+        if "root" not in granted.get(path, ()) and not set(needed.split()) <= set(granted.get(path, ()))
+    }
+    if missing:
+        rules = " ".join(format_rules(missing).splitlines())
+        raise ProtectionError(f"The token lacks permissions. Use an administrator's token, or grant these: {rules}")
+
+
+def format_rules(rules: Rules) -> str:
+    """Return the text of a policy."""
+    return "".join(
+        f"path {json.dumps(path, ensure_ascii=False)} {{ capabilities = {json.dumps(allowed.split())} }}\n"
+        for path, allowed in rules.items()
+    )
+
+
+def plan_objects(client: VaultClient, recovery_role: str) -> list[Change]:
+    """Return the requests that create, adopt or update the objects. `recovery_role` is that of the manifests.
+
+    Raises:
+        ProtectionError: an object has one of the names, but is neither marked nor identical.
+        VaultError: a request failed.
+    """
+    mounts = dict(approle.read_data(client, "sys/mounts") or {})
+    mounts.update({f"auth/{path}": one for path, one in (approle.read_data(client, "sys/auth") or {}).items()})
+    kv, auth = mounts.get(f"{KV_MOUNT}/"), mounts.get(f"auth/{AUTH_MOUNT}/")
+    kinds = {path: _get_kind(mount) for path, mount in mounts.items()}
+    kinds.update({f"{KV_MOUNT}/": "kv2", f"auth/{AUTH_MOUNT}/": "approle"})
+    policies = {
+        SNAPSHOT: approle.snapshot_policy(recovery_role),
+        RECOVERY: format_rules({**_SHARED, **_VERIFY, **_for_mounts(kinds, _REVIEW)}),
+        RESTORE_TEST: format_rules({**_SHARED, "sys/quotas/rate-limit/*": "delete", **_for_mounts(kinds, _COUNT)}),
+    }
+    steps = [*_plan_canary(client, kv), *_plan_policies(client, policies), *_plan_roles(client, auth)]
+    if foreign := [step for step in steps if isinstance(step, str)]:
+        raise ProtectionError(
+            f"Vault has objects that protect_vault did not create, and that differ from its own: {', '.join(foreign)}. "
+            "Move or delete them."
+        )
+    return [step for step in steps if isinstance(step, Change)]
+
+
+def _get_kind(mount: Mapping[str, Any]) -> str:
+    kind = str(mount.get("type"))
+    return f"kv{(mount.get('options') or {}).get('version') or 1}" if kind in ("kv", "generic") else kind
+
+
+def _for_mounts(kinds: Mapping[str, str], rules: Mapping[str, Rules]) -> Rules:
+    # A policy cannot escape a wildcard or a template in the name of a mount.
+    return {
+        mount + path: allowed
+        for mount, kind in sorted(kinds.items())
+        if not re.search(r"[*+{]", mount)
+        for path, allowed in rules.get(kind, {}).items()
+    }
+
+
+def _list(client: VaultClient, path: str) -> Optional[set[str]]:
+    """Return the keys, or None if the token cannot list them."""
+    try:
+        return set((approle.read_data(client, path, method="LIST") or {}).get("keys") or ())
+    except VaultPermissionError:
+        return None
+
+
+def _plan_canary(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iterator[Change | str]:
+    """Yield the changes, and the name of each foreign object."""
+    path, name = f"sys/mounts/{KV_MOUNT}", f"the mount {KV_MOUNT}/"
+    is_kv2 = mount is not None and _get_kind(mount) == "kv2"
+    canary = (approle.read_data(client, _CANARY_PATH) or {}).get("data") if is_kv2 else None
+    if mount is None:
+        yield Change(f"Create {name}", path, {"type": "kv", "options": {"version": "2"}, "description": MARK})
+    elif not is_kv2:
+        yield name
+    elif mount.get("description") != MARK:
+        is_same = canary in (None, _CANARY_DATA) and _list(client, f"{KV_MOUNT}/metadata") in (set(), {"canary"})
+        yield Change(f"Adopt {name}", f"{path}/tune", {"description": MARK}) if is_same else name
+    if not canary:
+        yield Change(f"Write the canary {CANARY}", _CANARY_PATH, {"data": _CANARY_DATA})
+
+
+def _plan_policies(client: VaultClient, policies: Mapping[str, str]) -> Iterator[Change | str]:
+    for role, rules in policies.items():
+        name, text = f"the policy {get_policy_name(role)}", f"# {MARK}\n{rules}"
+        path = f"sys/policies/acl/{get_policy_name(role)}"
+        current = (approle.read_data(client, path) or {}).get("policy")
+        if current is None or current.startswith(f"# {MARK}\n"):
+            if current != text:
+                yield Change(f"{'Update' if current else 'Create'} {name}", path, {"policy": text})
+        else:
+            is_same = re.sub(r"(?m)^\s*#.*|\s", "", current) == re.sub(r"(?m)^\s*#.*|\s", "", text)
+            yield Change(f"Adopt {name}", path, {"policy": text}) if is_same else name
+
+
+def _plan_roles(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iterator[Change | str]:
+    path, name = f"sys/auth/{AUTH_MOUNT}", f"the auth method auth/{AUTH_MOUNT}/"
+    is_marked = mount is None or mount.get("description") == MARK
+    if mount is None:
+        yield Change(f"Enable {name}", path, {"type": "approle", "description": MARK})
+    elif mount.get("type") != "approle":
+        yield name
+        return
+    elif not is_marked:
+        roles = _list(client, f"auth/{AUTH_MOUNT}/role")
+        is_same = roles is not None and roles <= set(ROLES)
+        yield Change(f"Adopt {name}", f"{path}/tune", {"description": MARK}) if is_same else name
+    for role in ROLES:
+        desired = approle.snapshot_role(get_policy_name(role), [CLIENT_ADDRESS] if role == RESTORE_TEST else [], 0)
+        current = approle.read_data(client, role_path(role)) if mount else None
+        if current is not None and role == SNAPSHOT:
+            # The role vault_snapshot sets the networks and the lifetime from its own variables.
+            desired = {option: desired[option] for option in ("token_policies", "token_no_default_policy")}
+        if current is None or not approle.has_options(current, desired):
+            change = Change(f"{'Update' if current else 'Create'} the login {role_path(role)}", role_path(role), desired)
+            yield change if is_marked or current is None else f"the login {role_path(role)}"
+
+
+def apply(client: VaultClient, change: Change) -> None:
+    """Send the request of a change. Raises VaultError."""
+    deadline = time.monotonic() + _UPGRADE_SECONDS
+    while True:
+        try:
+            client.request("POST", change.path, json=dict(change.body))
+        except VaultApiError as error:
+            # A new KV mount refuses requests until it has prepared its storage.
+            if change.path != _CANARY_PATH or error.status != 400 or time.monotonic() > deadline:
+                raise
+            time.sleep(0.1)
+        else:
+            return
+
+
+def read_login_time(client: VaultClient, role: str, login: Optional[Login]) -> Optional[int]:
+    """Return the Unix time at which Vault issued this login, or None if Vault does not accept it."""
+    if not login or login.get("role_id") != approle.role_id(client, AUTH_MOUNT, role):
+        return None
+    metadata = approle.look_up_secret_id(client, AUTH_MOUNT, role, login["secret_id"])
+    return parse_time(metadata.get("creation_time")) if metadata else None
+
+
+def issue_login(client: VaultClient, role: str) -> Login:
+    """Return the options of a new login. The other secret IDs of the role stay valid, because a kit may have them."""
+    return {
+        "auth_method": "approle",
+        "mount_point": AUTH_MOUNT,
+        "role_id": approle.role_id(client, AUTH_MOUNT, role) or "",
+        "secret_id": approle.new_secret_id(client, AUTH_MOUNT, role),
+    }

@@ -1,0 +1,43 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read from a store whether it has a snapshot, and whether a restore has proven one."""
+
+from __future__ import annotations
+
+from datetime import datetime, timezone
+from typing import TypedDict
+
+from ..backup.catalog import iter_valid_copies
+from ..backup.inventory import take_inventory
+from ..backup.restore_tests import PASSED, read_restore_test
+from ..snapshot.passport import get_passport
+from ..stores.base import Store
+
+
+class History(TypedDict):
+    """The newest valid snapshot, and the newest proven one with the same keys. Times are Unix times, or 0."""
+
+    newest: str
+    newest_at: int
+    cluster_id: str
+    proven: str
+    proven_at: int
+
+
+def read_history(store: Store) -> History:
+    """Return the history. Raises FileError."""
+    history: History = {"newest": "", "newest_at": 0, "cluster_id": "", "proven": "", "proven_at": 0}
+    copies, now = take_inventory([store], limit=0).own, datetime.now(timezone.utc)
+    if (found := next(iter_valid_copies(copies, now), None)) is None:
+        return history
+    newest, newest_manifest = found
+    history["newest"], history["newest_at"] = newest.entry.name, int(newest.entry.taken_at.timestamp())
+    history["cluster_id"] = str(newest_manifest.get("cluster_id") or "")
+    for copy, manifest in iter_valid_copies([copy for copy in copies if copy.entry.has_restore_test], now):
+        if get_passport(manifest)["key_generation"] != get_passport(newest_manifest)["key_generation"]:
+            break
+        if (result := read_restore_test(store, copy.entry, manifest)) and result["result"] == PASSED:
+            history["proven"], history["proven_at"] = copy.entry.name, int(copy.entry.taken_at.timestamp())
+            break
+    return history

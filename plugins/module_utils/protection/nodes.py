@@ -1,0 +1,96 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the API address of each host of the inventory."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+from urllib.parse import urlsplit
+
+from ..base.errors import ProtectionError, VaultConfigError
+from ..net.addresses import normalize_address
+from ..vault.client import VaultClient
+from ..vault.health import NodeHealth, read_health, read_peers
+from .host import Facts
+
+
+@dataclass(frozen=True)
+class Host:
+    """A host of the inventory, with the variables that the user has set for it."""
+
+    name: str
+    variables: Mapping[str, Any]
+    facts: Facts
+
+    @property
+    def configured_address(self) -> str:
+        """The address that the user or the server's configuration names, or "". The latter may be a load balancer."""
+        address = str(self.variables.get("vault_api_addr") or self.facts["server"].get("api_addr") or "")
+        return "" if "{{" in address else normalize_address(address).rstrip("/")
+
+
+def find_nodes(client: VaultClient, hosts: Sequence[Host], notes: list[str]) -> dict[str, NodeHealth]:
+    """Return the state of each host's node at an address that works, by the name of the host.
+
+    Raises:
+        ProtectionError: a host has no such address, is sealed, or belongs to another cluster.
+        VaultError: a request failed.
+    """
+    peers, cluster_id = read_peers(client), read_health(client, use_token=False).cluster_id
+    status = client.get_optional("sys/ha-status") or {}
+    members = (status.get("data") or status).get("nodes") or []
+    advertised = [host.configured_address for host in hosts], [str(one.get("api_address")) for one in members]
+    # Several nodes advertise the same address if it is that of a load balancer.
+    shared = {url for urls in advertised for url in urls if urls.count(url) > 1}
+    nodes: dict[str, NodeHealth] = {}
+    for host in hosts:
+        candidates = [url for url in _guess(host, client.connection.url, peers, members) if url and url not in shared]
+        explicit = [host.configured_address] if host.variables.get("vault_api_addr") else []
+        nodes[host.name] = _choose(client, host, explicit or list(dict.fromkeys(candidates)), cluster_id)
+    if len({node.url for node in nodes.values()}) < len(nodes):
+        listed = ", ".join(f"{name} has {node.url}" for name, node in nodes.items())
+        raise ProtectionError(f"Several hosts have the same address: {listed}. Set vault_api_addr for each host.")
+    if len(peers) > len(hosts):
+        problem = f"The cluster has {len(peers)} nodes, but the group vault has {len(hosts)} hosts."
+        if not any(node.http_status == 200 for node in nodes.values()):
+            raise ProtectionError(f"{problem} None of them is the leader, which takes the snapshots. Add the others.")
+        notes.append(f"{problem} While another node is the leader, no snapshot is taken. Add the other nodes.")
+    return nodes
+
+
+def _guess(
+    host: Host, url: str, peers: Sequence[Mapping[str, Any]], members: Sequence[Mapping[str, Any]]
+) -> Iterator[str]:
+    """Yield the addresses that the node advertises, and then its host's names with the cluster's port."""
+    yield host.configured_address
+    names = [str(name) for name in (host.variables.get("ansible_host"), host.name, host.facts["hostname"]) if name]
+    node_id = host.facts["server"].get("node_id")
+    own = [str(peer["address"]) for peer in peers if peer["node_id"] == node_id]
+    names += [address.rpartition(":")[0].strip("[]") for address in own]
+    for member in members:
+        address = urlsplit(str(member.get("cluster_address")))
+        if address.netloc in own or (not own and {member.get("hostname"), address.hostname} & set(names)):
+            yield str(member.get("api_address") or "")
+    cluster = urlsplit(url)
+    for port in (cluster.port or 8200, 8200):
+        yield from (f"{cluster.scheme}://{f'[{name}]' if ':' in name else name}:{port}" for name in names)
+
+
+def _choose(client: VaultClient, host: Host, urls: Sequence[str], cluster_id: str | None) -> NodeHealth:
+    problems = []
+    for url in urls:
+        try:
+            node = read_health(VaultClient(replace(client.connection, url=url, retries=0)))
+        except VaultConfigError as error:
+            node = NodeHealth(url, reachable=False, problem=str(error))
+        if node.serving and node.cluster_id == cluster_id:
+            return node
+        state = "belongs to another cluster" if node.serving else f"is {node.state}"
+        problems.append(f"{url} {state}." if node.reachable else str(node.problem))
+    raise ProtectionError(
+        f"Cannot find a working node of this cluster on {host.name}. {' '.join(problems[:3])} Start and unseal the node, "
+        "or set vault_api_addr for that host to an address that both the host and the controller can reach."
+    )

@@ -1,0 +1,124 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Prove the newest snapshot on the controller, with the key shares of a Shamir seal."""
+
+from __future__ import annotations
+
+import os
+import platform
+import shutil
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any, NamedTuple, Optional, Protocol
+
+from ..backup.restore_tests import PASSED
+from ..base.errors import CustodesError, RestoredNodeError
+from ..base.paths import make_directory
+from ..offline import restore_test
+from ..offline.network import Network
+from ..offline.node_options import NodeOptions
+from ..offline.workspace import get_default_directory, temporary_directory
+from ..stores import open_store
+from ..stores.base import MANIFEST_SUFFIX, get_restore_test_name
+from ..vault.products import OPENBAO
+from .history import History, read_history
+from .host import Facts
+from .names import AUTH_MOUNT, CANARY
+
+
+class Node(Protocol):
+    """The host that took the snapshot. Each method raises ProtectionError."""
+
+    def read_history(self, directory: str) -> Optional[History]:
+        """Return the history of a directory on the host."""
+
+    def fetch(self, path: str, dest: Path, *, as_root: bool) -> None:
+        """Copy a file of the host to the controller."""
+
+    def put(self, source: Path, path: str) -> None:
+        """Copy a file to the host, for the owner of its directory."""
+
+
+class Verdict(NamedTuple):
+    """The result for people. `has_failed` is True only if a restore was tried."""
+
+    text: str
+    is_proven: bool = False
+    has_failed: bool = False
+
+
+def find_obstacle(product: Optional[str], node: Optional[Facts]) -> str:
+    """Return what the controller lacks to run an isolated node, or "". `node` could supply the program."""
+    if not shutil.which("bwrap"):
+        return "the controller needs Linux with the package bubblewrap"
+    try:
+        with ExitStack() as stack:
+            Network(stack)
+    except RestoredNodeError:
+        return "the controller cannot create a network namespace, which needs root or unprivileged user namespaces"
+    name, machine = "bao" if product == OPENBAO else "vault", f"{platform.system()} {platform.machine()}"
+    if shutil.which(name) or (node and node["server"].get("program") and node["machine"] == machine):
+        return ""
+    reason = f", and the nodes run {node['machine']}, not {machine}" if node and node["machine"] != machine else ""
+    return f"the controller needs the program {name} in its PATH{reason}"
+
+
+def prove(request: Mapping[str, Any], node: Node, environ: Mapping[str, str]) -> Verdict:
+    """Return the verdict. Restore the newest snapshot if the `request` from `prepare` has key shares."""
+    store, is_remote = request["store"], request["store"]["type"] == "filesystem"
+    try:
+        history = node.read_history(store["path"]) if is_remote else read_history(open_store(store))
+    except CustodesError as error:
+        return Verdict(f"Not proven: the controller cannot read the store. {error}")
+    if history and history["proven"] and history["proven_at"] >= request["logins_since"]:
+        return Verdict(f"Proven: {history['proven']} was restored on an isolated node.", is_proven=True)
+    if not request["key_shares"]:
+        return Verdict(f"Not proven: {request['missing'] or 'no restore test has passed yet'}.")
+    if not history or history["newest_at"] < request["logins_since"]:
+        return Verdict("Not proven: the store has no snapshot that is newer than the logins. Run this again.")
+    try:
+        make_directory(get_default_directory())
+        with temporary_directory(get_default_directory()) as directory:
+            report = _restore(request, node, history["newest"], directory, environ)
+    except (CustodesError, OSError) as error:
+        return Verdict(f"Not proven: {error}")
+    if report["result"] != PASSED:
+        return Verdict(f"Not proven: {report['problem']}", has_failed=True)
+    text = f"Proven: {report['snapshot']} was restored on an isolated node in {report['seconds']} s."
+    return Verdict(" ".join([text, *report["warnings"]]), is_proven=True)
+
+
+def _restore(
+    request: Mapping[str, Any], node: Node, name: str, directory: Path, environ: Mapping[str, str]
+) -> restore_test.Report:
+    store, login, copy = request["store"], request["login"], directory / "store"
+    if is_remote := store["type"] == "filesystem":
+        make_directory(copy)
+        for file in (name, name + MANIFEST_SUFFIX):
+            node.fetch(f"{store['path']}/{file}", copy / file, as_root=True)
+    options = NodeOptions(
+        key_shares=request["key_shares"],
+        restored_role_id=login["role_id"],
+        restored_secret_id=login["secret_id"],
+        restored_mount_point=AUTH_MOUNT,
+        vault_binary=_find_program(request["programs"], node, directory),
+    )
+    stores = [open_store({**store, "path": str(copy)} if is_remote else store)]
+    report = restore_test.run(restore_test.Settings(stores, options, [CANARY], 100, directory / "state", None), environ)
+    result = get_restore_test_name(name) + MANIFEST_SUFFIX
+    if is_remote and (copy / result).exists():
+        node.put(copy / result, f"{store['path']}/{result}")
+    return report
+
+
+def _find_program(programs: Sequence[str], node: Node, directory: Path) -> str:
+    """Return a copy of the node's program, or the controller's. `programs` has the path of the first, and a name."""
+    remote, local = programs
+    if not remote:
+        return local
+    node.fetch(remote, directory / "server", as_root=False)
+    # Not through base/: the directory is private to this run.
+    os.chmod(directory / "server", 0o700)
+    return str(directory / "server")

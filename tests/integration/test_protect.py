@@ -1,0 +1,284 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run the cores of protect_vault against a real server. The bucket is simulated, and so is systemd on the host."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import uuid
+from pathlib import Path
+
+import boto3
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    CustodesError,
+    ProtectionError,
+    VaultAuthError,
+    VaultPermissionError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access, plan, proof
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import inspect_host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.names import CANARY, MARK
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host, find_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import check_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle, auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
+from lab.debian import install_programs
+
+
+def inspect(node, name=None, **variables):
+    """Return the host of a node, whose process is the main process of a simulated unit."""
+    pid = subprocess.check_output(["pgrep", "-f", f"server -config.{node.config_file}"], text=True).split()[-1]
+    options = {"python": "python3", "service": None, "port": node.port, "name": "none", "directories": []}
+    facts = inspect_host(options, lambda command: (0, pid if command[-1] == "vault" else ""))
+    return Host(name or node.name, variables, {**facts, "problems": []})
+
+
+def connect(cluster, token=None):
+    return VaultClient(Connection(cluster.leader().address, str(cluster.ca_file), proxies={}), token)
+
+
+class User:
+    """A user with a hand-made cluster, an empty bucket and a kit in memory."""
+
+    def __init__(self, cluster, moto):
+        self.cluster, self.root, self.kit, self.said = cluster, connect(cluster, cluster.root_token), {}, []
+        self.bucket, self.questions = f"protect-{uuid.uuid4().hex[:8]}", []
+        self.credentials = {"access_key": moto.access_key, "secret_key": moto.environment["AWS_SECRET_ACCESS_KEY"]}
+        self.s3 = boto3.client("s3", "us-east-1", None, False, None, moto.endpoint, *self.credentials.values())
+        self.s3.create_bucket(Bucket=self.bucket)
+        self.url = f"s3://{self.bucket}/prod?endpoint_url={moto.endpoint}"
+        self.host = inspect(cluster.nodes[0])
+
+    def prepare(self, answers=(), token=None, check_mode=False, testers=(), **settings):
+        answers, self.questions = iter(answers), []
+        site = plan.Site(
+            {"vault_store": self.url, **settings},
+            {"url": self.root.connection.url},
+            lambda question, _is_secret: self.questions.append(question) or next(answers, None),
+            self.said.append,
+            lambda password, _cluster: {"exists": bool(self.kit), "variables": self.kit if password else {}},
+            [self.host],
+            [self.host],
+            testers,
+            check_mode=check_mode,
+        )
+        result = plan.Preparation(site, connect(self.cluster, token or self.root.token)).run()
+        self.kit = self.kit if check_mode else result["kit"]["variables"]
+        return result
+
+    def protect(self, **options):
+        return self.prepare(**{"vault_kit_password": "kit", "vault_store_credentials": self.credentials, **options})
+
+    def log_in(self, login):
+        client = connect(self.cluster)
+        auth.authenticate(client, login, {})
+        return client
+
+    def back_up(self, result, directory):
+        vault = {"url": self.root.connection.url, "ca_cert": str(self.cluster.ca_file)}
+        config = {"destinations": result["stores"], "recovery_role": "auth/custodes/role/recovery"}
+        login = access.issue_login(self.root, "snapshot")
+        report = run_job({**config, "vault": {**vault, **login}, "state_directory": str(directory)}, {})
+        assert report.ok, report.problem
+        return report
+
+    def list_objects(self):
+        paths = (("GET", "sys/mounts"), ("GET", "sys/auth"), ("LIST", "sys/policies/acl"))
+        return [self.root.request(*request)["data"] for request in paths]
+
+
+@pytest.fixture(scope="module")
+def handmade(lab):
+    cluster = lab.cluster("handmade", nodes=1, awskms=False)
+    cluster.initialize(wait_voters=False)
+    root = connect(cluster, cluster.root_token)
+    root.request("POST", "sys/mounts/old", json={"type": "kv"})
+    root.request("POST", "sys/mounts/app", json={"type": "kv-v2"})
+    for path in ("old/db", "old/metadata/db"):
+        root.request("POST", path, json={"password": "secret"})
+    yield cluster
+    cluster.stop()
+
+
+@pytest.fixture
+def user(lab, handmade, monkeypatch, tmp_path):
+    # The controller's own credentials, which must stay there.
+    for name, value in {**lab.moto.environment, "AWS_EC2_METADATA_DISABLED": "true"}.items():
+        monkeypatch.setenv(name, value)
+    monkeypatch.setattr(proof, "get_default_directory", lambda: tmp_path / "work")
+    monkeypatch.setattr(
+        "ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options.get_default_directory",
+        lambda: tmp_path / "work",
+    )
+    user = User(handmade, lab.moto)
+    for path in ("mounts/custodes", "auth/custodes", *(f"policies/acl/custodes-{role}" for role in access.ROLES)):
+        user.root.request("DELETE", f"sys/{path}")
+    return user
+
+
+class LocalNode:
+    """The lab's nodes run on the controller."""
+
+    @staticmethod
+    def fetch(path, dest, **_options):
+        dest.write_bytes(Path(path).read_bytes())
+
+
+def test_a_snapshot_is_proven_once_and_a_second_run_asks_only_for_the_password(user, tmp_path):
+    install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
+    first, second = user.cluster.keys[:2]
+    result = user.prepare(["kit", "kit", *user.credentials.values(), first, "mistyped", second])
+    assert result["changed"]
+    assert result["needs_snapshot"]
+    user.back_up(result, tmp_path)
+    assert proof.prove(result["proof"], LocalNode, os.environ).is_proven
+    assert [path.name for path in (tmp_path / "work").iterdir()] == ["node.lock"]
+    assert first not in json.dumps([result["kit"], result["agents"], user.said])
+
+    kit, again = user.kit, user.prepare(["kit"], vault_store=None)
+    assert len(user.questions) == 1
+    assert (again["changed"], again["needs_snapshot"], user.kit) == (False, False, kit)
+    assert again["agents"] == result["agents"]
+    assert proof.prove(again["proof"], LocalNode, {}).is_proven
+
+    # A secret ID that is newer than the proven snapshot needs a new snapshot and a new proof.
+    lost = {"secret_id": kit["vault_recovery_auth"]["secret_id"]}
+    user.root.request("POST", "auth/custodes/role/recovery/secret-id/destroy", json=lost)
+    third = user.prepare(["kit", ""])
+    assert third["needs_snapshot"]
+    assert not proof.prove(third["proof"], LocalNode, {}).is_proven
+    assert user.kit["vault_protect_previous_auth"] == [kit["vault_recovery_auth"]]
+    assert user.kit["vault_protect_test_auth"] == kit["vault_protect_test_auth"]
+
+
+def test_each_login_does_its_job_and_nothing_else(user, tmp_path):
+    user.root.request("POST", "app/data/db", json={"data": {"password": "secret"}})
+    result = user.protect()
+    assert not any("permission" in warning.lower() for warning in user.back_up(result, tmp_path).warnings)
+    recovery = user.log_in(user.kit["vault_recovery_auth"])
+    assert check_secret(recovery, CANARY).readable
+    assert recovery.request("GET", "app/metadata/db")["data"]["current_version"]
+    assert check_cluster(recovery, [], {}, "", databases=True)["unchecked"] == []
+    with pytest.raises(VaultAuthError):
+        user.log_in(user.kit["vault_protect_test_auth"])
+    tester = user.root.request("POST", "auth/token/create", json={"policies": ["custodes-restore-test"]})
+    forbidden = [
+        *(
+            ("GET", path)
+            for path in ("app/data/db", "old/db", "old/metadata/db", "auth/custodes/role/snapshot/role-id")
+        ),
+        *(("POST", path) for path in ("app/data/db", "old/db", "custodes/data/canary", "sys/policies/acl/x")),
+        *(("POST", path) for path in ("auth/token/create", "auth/custodes/role/recovery/secret-id")),
+        *(("POST", path) for path in ("sys/storage/raft/snapshot-force", "auth/token/revoke-accessor")),
+        ("DELETE", "app/metadata/db"),
+    ]
+    backup = user.log_in(access.issue_login(user.root, "snapshot"))
+    for client in (recovery, backup, connect(user.cluster, tester["auth"]["client_token"])):
+        for method, path in forbidden:
+            with pytest.raises(VaultPermissionError):
+                client.request(method, path, json={"data": {"a": "b"}} if method == "POST" else None)
+    with pytest.raises(VaultPermissionError):
+        recovery.request("GET", "sys/storage/raft/snapshot")
+
+
+def test_a_new_kit_leaves_the_login_of_the_old_kit_valid(user):
+    old = user.protect()["kit"]["variables"]["vault_recovery_auth"]
+    user.kit = {}
+    assert user.protect()["kit"]["variables"]["vault_recovery_auth"] != old
+    assert check_secret(user.log_in(old), CANARY).readable
+
+
+def test_identical_objects_are_adopted_and_the_role_keeps_the_mark(user):
+    user.protect()
+    text = approle.snapshot_policy("auth/custodes/role/recovery")
+    assert not approle.set_policy(user.root, "custodes-snapshot", text, write=True)
+    marked = user.list_objects()
+    for path in ("mounts/custodes/tune", "auth/custodes/tune"):
+        user.root.request("POST", f"sys/{path}", json={"description": "mine"})
+    user.root.request("POST", "sys/policies/acl/custodes-snapshot", json={"policy": text})
+    assert user.protect()["changed"]
+    assert user.list_objects() == marked
+    assert MARK in user.root.request("GET", "sys/policies/acl/custodes-snapshot")["data"]["policy"]
+
+
+@pytest.mark.parametrize(
+    "requests",
+    [
+        [("sys/policies/acl/custodes-recovery", {"policy": 'path "app/*" { capabilities = ["read"] }'})],
+        [("sys/mounts/custodes", {"type": "kv"})],
+        [("sys/auth/custodes", {"type": "userpass"})],
+        [("sys/auth/custodes", {"type": "approle"}), ("auth/custodes/role/app", {"token_policies": "app"})],
+        [("sys/auth/custodes", {"type": "approle"}), ("auth/custodes/role/recovery", {"token_policies": "app"})],
+    ],
+)
+def test_other_objects_are_refused_before_any_question_or_change(user, requests):
+    for path, body in requests:
+        user.root.request("POST", path, json=body)
+    before = user.list_objects()
+    with pytest.raises(ProtectionError, match="custodes"):
+        user.prepare(["kit"])
+    assert (user.list_objects(), user.questions) == (before, [])
+
+
+def test_refusals_and_check_mode_change_nothing(user):
+    before = user.list_objects()
+    weak = user.root.request("POST", "auth/token/create", json={"policies": ["default"]})["auth"]["client_token"]
+    for options, named in (
+        ({"token": weak}, "sys/auth/custodes"),
+        ({"vault_kit_password": None, "vault_store_credentials": None}, "vault_kit_password.*vault_store_credentials"),
+        ({"vault_kit_password": None, "answers": ["one", "other"]}, "differ"),
+        ({"vault_store": user.url.replace(user.bucket, "missing")}, "NoSuchBucket"),
+        ({"vault_store": "/home/me/snapshots"}, "/home/me"),
+        ({"vault_rpo": "soon"}, "vault_rpo"),
+        ({"vault_protect_key_shares": "not-a-share"}, "vault_protect_key_shares"),
+    ):
+        with pytest.raises(CustodesError, match=named):
+            user.protect(**options)
+    result = user.protect(check_mode=True)
+    assert (result["changed"], result["continues"]) == (True, False)
+    assert user.list_objects() == before
+    assert "Contents" not in user.s3.list_objects_v2(Bucket=user.bucket)
+    assert "Uploads" not in user.s3.list_multipart_uploads(Bucket=user.bucket)
+
+
+def test_the_permissions_that_the_error_lists_are_enough(user):
+    user.root.request("POST", "sys/policies/acl/admin", json={"policy": access.format_rules(access.ADMINISTRATOR)})
+    token = user.root.request("POST", "auth/token/create", json={"policies": ["admin"]})["auth"]["client_token"]
+    assert user.protect(token=token)["changed"]
+    assert not user.protect(token=token)["changed"]
+
+
+def test_an_empty_answer_copies_no_credentials_of_the_controller(user):
+    result = user.prepare(["kit", "kit", ""])
+    assert user.credentials["secret_key"] not in json.dumps(result)
+    assert result["agents"][user.host.name]["variables"]["vault_snapshot_credentials"] == {}
+
+
+def test_a_missing_sandbox_leaves_the_snapshot_unproven_without_asking_for_shares(user, monkeypatch):
+    monkeypatch.setenv("PATH", "/nonexistent")
+    verdict = proof.prove(user.protect()["proof"], LocalNode, {})
+    assert (user.questions, verdict.is_proven, verdict.has_failed) == ([], False, False)
+    assert "bubblewrap" in verdict.text
+
+
+def test_each_host_gets_the_address_of_its_own_node(cluster):
+    client, expected = connect(cluster, cluster.root_token), [node.address for node in cluster.nodes]
+    hosts = [inspect(node, "127.0.0.1" if number else "localhost") for number, node in enumerate(cluster.nodes[:2])]
+    hosts.append(inspect(cluster.nodes[2], ansible_host="127.0.0.1"))
+    assert [node.url for node in find_nodes(client, hosts, []).values()] == expected
+    # The nodes advertise a load balancer, so only the Raft peers tell them apart.
+    for host in hosts:
+        host.facts["server"]["api_addr"] = expected[0].replace("127.0.0.1", "localhost")
+    assert [node.url for node in find_nodes(client, hosts, []).values()] == expected
+    explicit = expected[2].replace("127.0.0.1", "localhost")
+    hosts[2] = inspect(cluster.nodes[2], vault_api_addr=explicit)
+    assert find_nodes(client, hosts, [])[hosts[2].name].url == explicit
+    seal = hosts[0].facts["server"]["seals"][cluster.seal_type]
+    assert seal == {name: value for name, value in cluster.seal[cluster.seal_type].items() if name != "current_key"}
