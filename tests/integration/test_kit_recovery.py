@@ -5,18 +5,26 @@
 
 import json
 import os
-import select
 import shutil
 import sys
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from integration.test_store_contract import put
-from lab.playbook import ROOT, Playbook, Run, ansible_playbook, make_origin
+from lab.playbook import ROOT, Playbook, Run, accessors, ansible_playbook, make_origin, take_snapshot
 from lab.processes import spawn, wait_for
+from lab.recovery import Recovery
+from lab.restored import node_options
+from lab.seed import seed
+from lab.terminal import Terminal
 
 PASSWORD = "pass {{ word }} ä"
-TYPED_PASSWORD = ("Vault password", PASSWORD)
+READ_LOST_WINDOW = """
+path "sys/audit" { capabilities = ["read", "sudo"] }
+path "sys/audit-hash/*" { capabilities = ["update"] }
+path "auth/token/accessors/" { capabilities = ["list", "sudo"] }
+path "auth/token/lookup-accessor" { capabilities = ["update"] }
+"""
 WRITE_KIT = """
 - hosts: localhost
   gather_facts: false
@@ -37,11 +45,11 @@ WRITE_KIT = """
 """
 
 
-def write_kit(lab, origin, directory):
-    """Write a kit whose bucket has the snapshot, and move it through a ZIP file. Return its new path."""
+def write_kit(lab, cluster, seeded, directory):
+    """Write a kit whose bucket has a new snapshot, and move it through a ZIP file. Return its new path."""
     store = {
         "type": "s3",
-        "bucket": lab.moto.create_bucket(origin.cluster.name),
+        "bucket": lab.moto.create_bucket(cluster.name),
         "region": lab.moto.region,
         "endpoint_url": lab.moto.endpoint,
         "addressing_style": "path",
@@ -49,82 +57,165 @@ def write_kit(lab, origin, directory):
         "secret_key": "store-secret-key",
         "on_missing_protection": "warn",
     }
-    put(opened := open_store(store), origin.snapshot.read_bytes(), origin.snapshot.name)
-    opened.write_manifest(origin.snapshot.name, json.loads(origin.snapshot.with_suffix(".snap.json").read_text()))
-    login = {"auth_method": "approle", "role_id": origin.seed.recovery.role_id}
+    snapshot = take_snapshot(cluster, directory / "snapshots")
+    put(opened := open_store(store), snapshot.read_bytes(), snapshot.name)
+    opened.write_manifest(snapshot.name, json.loads(snapshot.with_suffix(".snap.json").read_text()))
+    login = {"auth_method": "approle", "role_id": seeded.recovery.role_id}
     variables = {
         "vault_recovery_store": store,
-        "vault_recovery_ca_cert": str(origin.cluster.ca_file),
-        "vault_recovery_auth": {**login, "secret_id": origin.seed.recovery.secret_id},
-        "vault_recovery_canaries": [origin.seed.canary],
+        "vault_recovery_ca_cert": str(cluster.ca_file),
+        "vault_recovery_auth": {**login, "secret_id": seeded.recovery.secret_id},
+        "vault_recovery_canaries": [seeded.canary],
     }
     (directory / "write.yml").write_text(WRITE_KIT)
-    playbook = Playbook({"given": variables}, directory / "first", origin.inventory, str(directory / "write.yml"))
+    playbook = Playbook({"given": variables}, directory / "first", lab.inventory(cluster), str(directory / "write.yml"))
     playbook.env = {"KIT_PASSWORD": PASSWORD}
     written = playbook.run("-vvv")
     assert written.rc == 0, written.output[-5000:]
-    assert not [one for one in (PASSWORD, store["secret_key"], origin.seed.recovery.secret_id) if one in written.output]
+    assert not [one for one in (PASSWORD, store["secret_key"], seeded.recovery.secret_id) if one in written.output]
     shutil.unpack_archive(shutil.make_archive(directory / "kit", "zip", playbook.cwd / "kit"), directory / "moved kit")
     shutil.rmtree(playbook.cwd)
     return directory / "moved kit"
 
 
-def run_in_kit(kit, command, *answers):
-    """Run ansible-playbook with an empty home directory, and type each answer after its prompt."""
+def run_in_kit(kit, command, *answers, records="vault-recovery"):
+    """Run ansible-playbook with an empty home directory, and type the password and the other answers."""
     (home := kit.with_name("home")).mkdir(exist_ok=True)
     path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
     env = {"PATH": path, "HOME": str(home), "LANG": "C.UTF-8", "TERM": "xterm", "PYTHONUNBUFFERED": "1"}
     env["ANSIBLE_VERBOSITY"] = "3"
-    keyboard, terminal = os.openpty()
-    # The first terminal that a new session opens becomes its controlling terminal.
-    shell = ["sh", "-c", f'exec "$@" <>{os.ttyname(terminal)}', "sh"]
+    terminal = Terminal()
     with (log_file := kit.with_name("output")).open("wb") as log:
-        process = spawn([*shell, *ansible_playbook(), *command.split()], log, env=env, cwd=kit)
-    run, screen = Run(process, log_file, kit / "vault-recovery"), bytearray()
+        process = spawn(terminal.attach([*ansible_playbook(), *command.split()]), log, env=env, cwd=kit)
+    run = Run(process, log_file, kit / records)
 
-    def is_answered(prompt, text):
-        while select.select([keyboard], [], [], 0)[0]:
-            screen.extend(os.read(keyboard, 4096))
-        if prompt.encode() in screen:
-            return os.write(keyboard, f"{text}\r".encode())
-        _before, is_asked, after = run.output.partition(prompt)
-        assert is_asked or process.poll() is None, run.output[-5000:]
-        if is_asked and "TASK [" not in after and "PLAY RECAP" not in after:
-            # Ansible discards the input that arrives just after the prompt of a task.
-            os.write(keyboard, f"{text}\r".encode())
-            return False
-        return is_asked
+    def answer(prompt, text, is_asked):
+        wait_for(prompt, lambda: process.poll() is not None or is_asked(prompt), 300)
+        assert process.poll() is None, run.output[-5000:]
+        terminal.type(f"{text}\r")
 
     try:
+        answer("Vault password", PASSWORD, lambda prompt: prompt.encode() in terminal.read_echo())
         for prompt, text in answers:
-            wait_for(prompt, lambda prompt=prompt, text=text: is_answered(prompt, text), 120)
+            answer(prompt, text, lambda prompt: prompt in run.output and terminal.is_read_by(process.pid))
         finished = run.finish()
     finally:
         if process.poll() is None:
             run.kill_all()
-        os.close(keyboard)
-        os.close(terminal)
+        terminal.close()
     assert finished.rc == 0, finished.output[-5000:]
     assert PASSWORD not in finished.output
     return finished
 
 
-def type_shares(origin, prompt="Enter the key shares"):
-    return prompt, " ".join(origin.keys[: origin.threshold])
+def type_shares(cluster):
+    return "Enter the key shares", " ".join(cluster.keys[: cluster.threshold])
 
 
 def test_a_moved_kit_recovers_the_cluster_without_an_argument(lab, tmp_path, request):
     origin = make_origin(lab, "kit", nodes=1, awskms=False, database=False)
     request.addfinalizer(origin.cluster.destroy)
-    kit = write_kit(lab, origin, tmp_path)
+    kit = write_kit(lab, origin.cluster, origin.seed, tmp_path)
     files = [file.read_text() for file in kit.rglob("*") if file.is_file()]
     assert not [text for text in (ROOT, sys.prefix, tmp_path, origin.cluster.ca_file) if str(text) in "".join(files)]
+    shares = type_shares(origin.cluster)
     origin.cluster.wipe_and_start()
 
-    finished = run_in_kit(kit, "recover-vault.yml", TYPED_PASSWORD, type_shares(origin))
+    finished = run_in_kit(kit, "recover-vault.yml", shares)
 
     assert finished.record["status"] == "recovered"
     assert origin.cluster.client(token=origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value
     assert not [key for key in origin.keys if key in finished.output + finished.record_file.read_text()]
     assert f"task path: {kit}/collections/" in finished.output
     assert f"task path: {ROOT}" not in finished.output
+
+
+@pytest.mark.extra
+def test_a_single_secret_comes_back_with_a_typed_token(lab, tmp_path, request):
+    origin = make_origin(lab, "kit-secret", nodes=1, awskms=False, database=False)
+    request.addfinalizer((cluster := origin.cluster).destroy)
+    kit = write_kit(lab, cluster, origin.seed, tmp_path)
+    own = {"vault_secrets_node": node_options(lab, cluster, tmp_path / "work")}
+    (kit / "group_vars/all/local.yml").write_text(json.dumps(own))
+    cluster.client().delete("secret/metadata/dr/canary")
+
+    finished = run_in_kit(
+        kit,
+        "recover-vault-secrets.yml -e vault_secrets_paths=secret/dr/canary",
+        ("Enter a token", cluster.root_token),
+        type_shares(cluster),
+        ("Objects to write", "1 kit-secret"),
+    )
+
+    assert cluster.client().read("secret/data/dr/canary")["data"]["data"] == origin.seed.value
+    assert cluster.root_token not in finished.output
+    assert (kit / "vault-secrets/record.jsonl").exists()
+
+
+@pytest.mark.extra
+def test_the_lost_window_needs_a_token_only_for_the_repair(lab, tmp_path, request):
+    origin = make_origin(lab, "kit-window", nodes=1, awskms=False, database=False)
+    request.addfinalizer((cluster := origin.cluster).destroy)
+    client = cluster.client()
+    policy = client.sys.read_acl_policy("recovery-verify")["data"]["policy"]
+    client.sys.create_or_update_acl_policy("recovery-verify", policy + READ_LOST_WINDOW)
+    if not client.sys.list_enabled_audit_devices()["data"]:
+        client.sys.enable_audit_device("file", options={"file_path": str(tmp_path / "audit.log")})
+    (device,) = client.sys.list_enabled_audit_devices()["data"].values()
+    leaked = client.auth.token.create(policies=["default"])["auth"]["accessor"]
+    kit = write_kit(lab, cluster, origin.seed, tmp_path)
+    client.auth.token.revoke_accessor(leaked)
+    (kit / "audit-logs").mkdir()
+    shutil.copy(device["options"]["file_path"], kit / "audit-logs")
+    cluster.wipe_and_start()
+    recovery = Recovery.of(origin, tmp_path, snapshot=str(tmp_path / "snapshots")).run()
+    shutil.copytree(recovery.directory, kit / "vault-recovery")
+    # As the page describes for other addresses.
+    (kit / "inventory.yml").rename(kit / "new-nodes.yml")
+
+    run_in_kit(kit, "-i new-nodes.yml review-lost-window.yml")
+    assert leaked in accessors(cluster, origin.root_token)
+    finished = run_in_kit(
+        kit,
+        "-i new-nodes.yml review-lost-window.yml -e vault_lost_window_until=end",
+        ("Enter a token", origin.root_token),
+        ("Objects to withdraw", "1 kit-window"),
+    )
+
+    assert leaked not in accessors(cluster, origin.root_token)
+    assert origin.root_token not in finished.output
+
+
+@pytest.mark.extra
+@pytest.mark.openbao
+def test_the_quorum_recovery_asks_for_a_token_to_promote_non_voters(lab, tmp_path, request):
+    cluster = lab.cluster("kit-quorum", nodes=3, awskms=False, start=False)
+    request.addfinalizer(cluster.destroy)
+    lost, *survivors = cluster.nodes
+    for node in survivors:
+        config = json.loads(node.config_file.read_text())
+        config["storage"]["raft"]["retry_join_as_non_voter"] = True
+        node.config_file.write_text(json.dumps(config))
+    cluster.start()
+    cluster.initialize(shares=1, threshold=1, wait_voters=False)
+    cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
+    kit = write_kit(lab, cluster, seed(cluster, None), tmp_path)
+    index = lost.client().sys.read_leader_status()["raft_committed_index"]
+    wait_for(
+        "the non-voters have the canary",
+        lambda: all(node.client().sys.read_leader_status()["raft_applied_index"] >= index for node in survivors),
+    )
+    lost.kill()
+
+    finished = run_in_kit(
+        kit,
+        "recover-vault-quorum.yml -e vault_quorum_lost=vault-1",
+        type_shares(cluster),
+        ("Enter a token", cluster.root_token),
+        records="vault-quorum",
+    )
+
+    assert (finished.record["status"], finished.record["redundant"]) == ("recovered", True)
+    servers = cluster.client().read("sys/storage/raft/autopilot/state")["data"]["servers"]
+    assert {server["node_type"] for server in servers.values()} == {"voter"}
+    assert cluster.root_token not in finished.output + finished.record_file.read_text()

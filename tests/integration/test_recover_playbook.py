@@ -64,6 +64,7 @@ def test_skipped_steps_do_not_report_a_recovery(origin, tmp_path):
     assert not playbook.directory.exists()
 
 
+@pytest.mark.extra
 def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
     origin = make_origin(lab, "prompts", nodes=1, awskms=False, database=False)
     request.addfinalizer(origin.cluster.destroy)
@@ -83,7 +84,8 @@ def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
     (variables := tmp_path / "variables.json").write_text(json.dumps(playbook.variables))
     request.addfinalizer((terminal := Terminal()).close)
     command = terminal.attach([*ansible_playbook(), "-vvv"])
-    command += ["-i", str(origin.inventory), "-e", f"@{variables}", playbook.name]
+    # As in the root of a clone.
+    command += ["-i", str(origin.inventory), "-e", f"@{variables}", "recover-vault.yml"]
     with (log_file := tmp_path / "output").open("wb") as log:
         process = spawn(command, log, env={**playbook.environment, "TERM": "xterm", "PYTHONUNBUFFERED": "1"}, cwd=ROOT)
     run = Run(process, log_file, playbook.directory)

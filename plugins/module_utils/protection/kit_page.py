@@ -36,7 +36,8 @@ Install the Python packages, with Python 3.11 or newer:
 
 {addresses}
 
-Put variables of your own in `group_vars/all/local.yml`. To use an older snapshot, add `-e vault_recovery_snapshot=previous`.
+Put variables of your own in `group_vars/all/local.yml`.
+For an older snapshot, add `-e vault_recovery_snapshot=previous`.
 
 ## Commands
 
@@ -55,7 +56,7 @@ Keep a copy outside of Vault and its site, and the password in another place. Wi
 access to every secret. Run protect_vault again when the nodes, the store or the CA change, and replace the copies.
 """
 _HOST_ADDRESSES = f"""\
-Copy the inventory within this directory. In the copy, change `ansible_host` and `vault_api_addr` of each host.
+Copy the inventory within this directory. In the copy, set `ansible_host` and `vault_api_addr` of each host.
 
     cp {INVENTORY} new-nodes.yml
     ansible-playbook -i new-nodes.yml recover-vault.yml
@@ -109,7 +110,10 @@ def _list_needs(content: Content) -> Iterator[str]:
         names = ", ".join(f"{name} {value}" for name, value in pods.items())
         yield f"`kubectl`, and a kubeconfig with access to the pods: {names}."
     if content.hosts:
-        yield f"SSH access to the nodes, with their host keys and sudo. {INVENTORY} has the settings, but no password."
+        yield (
+            f"SSH access to the nodes: their host keys, your key, and any file that {INVENTORY} names. If sudo needs a "
+            "password, add `--ask-become-pass`."
+        )
     for path in sorted({host[KEY_FILE] for host in content.hosts.values() if KEY_FILE in host}):
         yield f"The SSH key {path}. If it is elsewhere, add `-e {KEY_FILE}=FILE`."
     if content.request.seal == "shamir":

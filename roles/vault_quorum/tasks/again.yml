@@ -3,9 +3,8 @@
   ansible.builtin.import_tasks: on_hosts.yml
 
 - name: Prompt for a token to promote the non-voters
-  ansible.builtin.pause:
+  custodes.security_dr.secret_prompt:
     prompt: Enter a token with 'update' on sys/storage/raft/promote, or nothing to promote the nodes yourself later
-    echo: false
   no_log: true
   register: __vault_quorum_token
   when: vault_quorum_result.request.task == 'ask_token'

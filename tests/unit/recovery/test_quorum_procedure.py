@@ -36,6 +36,7 @@ JOURNALS = sorted(Path(__file__).parents[2].glob("released/*/quorum_journal/*.js
         ({}, {"check_mode": True}, {}, "lock_hosts lock discard"),
         ({"action": "rejoin"}, {}, {}, f"{RESET} wait_leader {REJOIN} {END}"),
         ({}, {}, {"product": "OpenBao"}, f"{RESET} {CREATE} {REJOIN} promote {END}"),
+        ({}, {"asks_token": True}, {}, f"{RESET} {CREATE} {REJOIN} ask_token promote_with_token {END}"),
         ({}, {}, {"dynamic_canaries": ["db"]}, f"{RESET} {CREATE} {REJOIN} issue_credentials {END}"),
         ({}, {"repair": "MISSED_KEYS"}, {}, f"{RESET} {CREATE} start_lost start_lost join join_again read_again {END}"),
         (
