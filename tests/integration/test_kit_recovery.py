@@ -9,6 +9,7 @@ import shutil
 import sys
 from pathlib import Path
 
+import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from integration.test_store_contract import put
 from lab.playbook import ROOT, Playbook, Run, accessors, ansible_playbook, make_origin, take_snapshot
