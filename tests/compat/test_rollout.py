@@ -60,7 +60,6 @@ class Operator:
     def __init__(self, directory: Path, hosts: Hosts, lab: Lab) -> None:
         self.directory, self.hosts, self.lab = directory, hosts, lab
         self.secrets = {"vaulted_aws_id": lab.moto.access_key, "vaulted_aws_secret": lab.moto.secret_key}
-        self.recovery_login: dict[str, str] = {}
         self.environment = {
             **lab.moto.environment,
             "PATH": os.pathsep.join([str(directory / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]),
@@ -133,8 +132,6 @@ class Operator:
         for command in STEPS[number - 1]:
             if command.text.startswith("ansible-vault create"):
                 self.write_secrets()
-            elif command.text.startswith("editor"):
-                self.complete_kit()
             elif not command.text.startswith(("export", "read")):
                 output = self.run(command.text)
         return output
@@ -142,11 +139,6 @@ class Operator:
     def write_secrets(self) -> None:
         (self.directory / "inventory/group_vars/all/secrets.yml").write_text(json.dumps(self.secrets))
         self.run("ansible-vault encrypt inventory/group_vars/all/secrets.yml")
-
-    def complete_kit(self) -> None:
-        file = self.directory / "recovery-kit" / "recovery.yml"
-        missing = {"vault_recovery_canaries": ["secret/dr/canary"], "vault_recovery_auth": self.recovery_login}
-        file.write_text(yaml.safe_dump(yaml.safe_load(file.read_text()) | missing))
 
     def log_in(self, token: str) -> hvac.Client:
         self.environment["VAULT_TOKEN"] = token
@@ -162,13 +154,15 @@ class Operator:
             client.sys.enable_secrets_engine("kv-v2", mount)
             self.run(f"until vault kv put {mount}/{path} value=ok; do sleep 1; done")
         recovery = create_approle(client, "recovery", "recovery", documented_recovery_policy())
-        self.recovery_login = {"auth_method": "approle", "role_id": recovery.role_id, "secret_id": recovery.secret_id}
         name = "custodes-restore-test"
         restore = create_approle(client, name, name, read_policy(name))
         client.write(f"auth/approle/role/{name}", role_id=name, secret_id_bound_cidrs="192.0.2.1/32")
         policy = re.findall(r"(?s)```hcl\n(.*?)```", MONITORING_GUIDE.read_text())[0]
         canary = create_approle(client, "custodes-canary", "custodes-canary", policy)
         self.secrets |= {
+            "vaulted_kit_password": "kit",
+            "vaulted_recovery_role_id": recovery.role_id,
+            "vaulted_recovery_secret_id": recovery.secret_id,
             "vaulted_restore_secret_id": restore.secret_id,
             "vaulted_canary_role_id": canary.role_id,
             "vaulted_canary_secret_id": canary.secret_id,

@@ -166,8 +166,8 @@ def test_the_lost_window_needs_a_token_only_for_the_repair(lab, tmp_path, reques
     leaked = client.auth.token.create(policies=["default"])["auth"]["accessor"]
     kit = write_kit(lab, cluster, origin.seed, tmp_path)
     client.auth.token.revoke_accessor(leaked)
-    (kit / "audit-logs").mkdir()
-    shutil.copy(device["options"]["file_path"], kit / "audit-logs")
+    (fetched := kit / "audit-logs/vault-1/var/log/vault").mkdir(parents=True)
+    shutil.copy(device["options"]["file_path"], fetched)
     cluster.wipe_and_start()
     recovery = Recovery.of(origin, tmp_path, snapshot=str(tmp_path / "snapshots")).run()
     shutil.copytree(recovery.directory, kit / "vault-recovery")

@@ -26,6 +26,7 @@ from unittest import mock
 
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import ENTRY_POINTS
 
 from .binaries import vault_binary
 from .debian import debian_program
@@ -181,8 +182,10 @@ def _check_playbook(arguments: Sequence[str]) -> Iterator[str]:
         for argument in arguments
         if argument.startswith(COLLECTION)
     ]
+    playbooks += [f"playbooks/{entry.playbook}.yml" for entry in ENTRY_POINTS if entry.file in arguments]
+    playbooks += [str(file.relative_to(ROOT)) for file in ROOT.glob("docs/examples/*/*.yml") if file.name in arguments]
     if not playbooks:
-        yield "no playbook is named by its qualified name, which works from any directory"
+        yield "no playbook is named by its qualified name, or by its name in a recovery kit or an example"
     broken = [output for playbook in playbooks for code, output in [_list_tags(playbook)] if code]
     if broken:
         yield from broken

@@ -34,6 +34,12 @@ vault_snapshot_credentials: {s3: "{{ vaulted_aws_secret }}"}
 vault_snapshot_admin: {token: "{{ lookup('env', 'VAULT_TOKEN') }}", ca_cert: "{{ site_files }}/ca.pem"}
 vault_snapshot_recovery_role: auth/approle/role/recovery
 
+vault_recovery_store: "{{ site_store | combine({'secret_key': vaulted_aws_secret}) }}"
+vault_recovery_snapshot: latest
+vault_recovery_ca_cert: "{{ site_files }}/ca.pem"
+vault_recovery_canaries: [secret/dr/canary]
+vault_recovery_auth: {auth_method: approle, role_id: "{{ vaulted_recovery_role_id }}", secret_id: "{{ vaulted_recovery_secret_id }}"}
+
 vault_restore_test_stores: ["{{ site_store | combine({'secret_key_credential': 'restore-aws'}) }}"]
 vault_restore_test_canaries: [secret/dr/canary]
 vault_restore_test_node:
