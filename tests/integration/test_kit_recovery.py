@@ -23,6 +23,7 @@ PASSWORD = "pass {{ word }} ä"
 READ_LOST_WINDOW = """
 path "sys/audit" { capabilities = ["read", "sudo"] }
 path "sys/audit-hash/*" { capabilities = ["update"] }
+path "sys/namespaces/*" { capabilities = ["list"] }
 path "auth/token/accessors/" { capabilities = ["list", "sudo"] }
 path "auth/token/lookup-accessor" { capabilities = ["update"] }
 """
