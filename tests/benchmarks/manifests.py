@@ -1,11 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Count the requests for manifests with the snapshots of a day and of 90 days. S3 is emulated.
+"""Count the requests for manifests with the snapshots of a day and of 90 days in a directory.
 
     python -m benchmarks.manifests
 
 Each run starts without state, like a new leader or a pod. The retention keeps all but the oldest snapshot.
+Sizes repeat in both stores, so both need the search for copies of older snapshots.
 """
 
 from __future__ import annotations
@@ -15,8 +16,8 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
+from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
@@ -24,7 +25,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from benchmarks._measure import BenchmarkError, Cost, Row, main, note, vault_version
-from benchmarks.backup import destination
 from lab import Lab
 from lab.vault import VaultCluster
 
@@ -45,27 +45,22 @@ def back_up(lab: Lab, cluster: VaultCluster, store: dict[str, Any], now: datetim
     return dict(report.snapshot or {})
 
 
-def put_snapshots(lab: Lab, bucket: str, count: int, manifest: dict[str, Any], now: datetime) -> None:
+def put_snapshots(directory: Path, count: int, manifest: dict[str, Any], now: datetime) -> None:
     """Store a snapshot for every quarter of an hour, with copies of a real manifest."""
-    s3 = lab.moto.s3()
-
-    def put(number: int) -> None:
+    directory.mkdir(0o700)
+    for number in range(1, count + 1):
         taken_at = now - number * QUARTER
         name = f"{manifest['name'].rpartition('-')[0]}-{taken_at:%Y%m%dT%H%M%SZ}.snap"
         fields = {"name": name, "taken_at": taken_at.isoformat(), "sha256": f"{number:064x}"}
-        s3.put_object(Bucket=bucket, Key=f"many/{name}", Body=b"x" * (1 + number % 500))
-        s3.put_object(Bucket=bucket, Key=f"many/{name}.json", Body=json.dumps({**manifest, **fields}).encode())
-
-    with ThreadPoolExecutor(4) as pool:
-        list(pool.map(put, range(1, count + 1)))
+        (directory / name).write_bytes(b"x" * (1 + number % 50))
+        (directory / f"{name}.json").write_text(json.dumps({**manifest, **fields}))
 
 
 def measure_size(lab: Lab, cluster: VaultCluster, count: int) -> Iterator[tuple[str, int, Cost]]:
     """Yield the number of requests for manifests, and the cost, of a backup and of ``latest``."""
-    bucket, now = f"snapshots-{count}", datetime.now(timezone.utc).replace(microsecond=0)
-    lab.moto.create_bucket(bucket)
-    options = {**destination(lab, "many"), "bucket": bucket}
-    put_snapshots(lab, bucket, count, back_up(lab, cluster, {**options, "prefix": "first"}, now), now)
+    directory, now = lab.directory / f"snapshots-{count}", datetime.now(timezone.utc).replace(microsecond=0)
+    options = {"type": "filesystem", "path": str(directory)}
+    put_snapshots(directory, count, back_up(lab, cluster, {**options, "path": f"{directory}-first"}, now), now)
     store, retention = open_store(options), {"max_age_days": (count - 0.5) / 96, "min_count": 7}
     for title, step in (
         ("a backup", lambda: back_up(lab, cluster, {**options, "retention": retention}, now)),

@@ -365,6 +365,18 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     assert len(json.dumps(config)) < 2**18, "larger than the annotation that kubectl apply creates"
 
 
+def test_objective_sets_the_timer_and_keeps_the_installed_retention(site: Site, packages: dict[str, str]) -> None:
+    before = site.config()["destinations"]
+    assert before[0]["retention"] == {"max_age_days": 30, "min_count": 7}
+    first = site.converge(vault_rpo="30m", vault_snapshot_timeout="9h", **packages)
+    assert first.rc == 0, first.output
+    assert site.config()["destinations"] == before
+    assert "*:00/15:00 UTC" in site.show("custodes-snapshot.timer", "TimersCalendar")
+    assert "vault_snapshot_rpo_seconds 1800" in site.run("cat", METRICS)
+    second = site.converge(vault_rpo="30m", **packages)
+    assert (second.rc, "changed=0" in second.output) == (0, True), second.output
+
+
 def members(agent: bytes) -> dict[str, bytes]:
     with zipfile.ZipFile(io.BytesIO(agent)) as archive:
         return {name: archive.read(name) for name in archive.namelist()}

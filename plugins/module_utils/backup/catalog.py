@@ -104,16 +104,17 @@ class Copy:
 
         The other fields of the manifest are ignored, because the writer of a copy can edit them.
         """
-        same_size = (entry for entry in self.listing if sha256 and entry.size == self.entry.size)
-        originals = [entry for entry, other in self._read_older(same_size) if other.get("sha256") == sha256]
-        if not originals:
+        same_size = [entry for entry in self.listing if sha256 and entry.size == self.entry.size]
+        if not any(entry.taken_at < self.entry.taken_at for entry in same_size):
             return None
-        for entry, other in self._read_older(self.listing):
-            if entry.taken_at > originals[-1].taken_at and (other.get("index") or 0) > index:
-                return (
-                    f"it is a copy of the older snapshot {originals[-1].name}, and {entry.name} has a higher Raft index"
-                )
-        return None
+        # Start with the predecessors, which neighbors share. Those of the same size are spread over the whole store.
+        higher = next((one for one, other in self._read_older(self.listing) if (other.get("index") or 0) > index), None)
+        if higher is None:
+            return None
+        originals = [entry for entry, other in self._read_older(same_size) if other.get("sha256") == sha256]
+        if not originals or higher.taken_at <= originals[-1].taken_at:
+            return None
+        return f"it is a copy of the older snapshot {originals[-1].name}, and {higher.name} has a higher Raft index"
 
     def find_higher_index(self, index: int) -> str | None:
         """Return the name of a snapshot taken shortly before this one, with a Raft index above `index`, or None."""

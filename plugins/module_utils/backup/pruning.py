@@ -64,7 +64,7 @@ def select_expired(
     Raises:
         FileError: the store cannot be read.
     """
-    # Neighbors of the same size are compared with each other, and would be read many times.
+    # A snapshot is compared with its predecessors, which would be read many times.
     store = cast("Store", SimpleNamespace(label=store.label, read_manifest=lru_cache(64)(store.read_manifest)))
     protected = {entry for entry in entries if rule.keep_key_generations and entry.name in newest}
     failures: set[StoredSnapshot] = set()

@@ -123,6 +123,13 @@ def test_keeping_generations_reads_only_around_the_expired_snapshots():
     assert len(store.reads) < 30
 
 
+def test_distant_snapshots_of_the_same_size_are_not_read():
+    store = CountingStore(8640, sha256="0" * 64)
+    store.data = {name: b"x" * (number % 400) for number, name in enumerate(store.names)}
+    assert select(store, store.names[:1], max_age_days=89.99, min_count=7) == {store.names[-1]}
+    assert len(store.reads) < 30
+
+
 def test_a_sample_finds_the_exact_limits_of_generations():
     store = CountingStore(8640)
     for number, name in enumerate(store.names):
