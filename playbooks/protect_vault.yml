@@ -187,6 +187,12 @@
         audit_logs: "{{ __vault_protect_prepared.kit.audit_logs }}"
       register: __vault_protect_kit
 
+    - name: Show the proof, the kit and the next steps
+      ansible.builtin.debug:
+        msg: "{{ [__vault_protect_proof.text, kit] + __vault_protect_prepared.notes + __vault_protect_kit.notes }}"
+      vars:
+        kit: The recovery kit is in {{ __vault_protect_kit.path }}. Keep a copy outside of Vault, and its password in another place.
+
     - name: Assess the cluster
       ansible.builtin.import_tasks: tasks/assess.yml
       connection: local
@@ -197,12 +203,6 @@
         __assess_rpo: "{{ __vault_protect_prepared.rpo }}"
         __assess_directory: "{{ vault_assess_directory | default('.') }}"
         __assess_fail_on: never
-
-    - name: Show the proof, the kit and the next steps
-      ansible.builtin.debug:
-        msg: "{{ [__vault_protect_proof.text, kit] + __vault_protect_prepared.notes + __vault_protect_kit.notes }}"
-      vars:
-        kit: The recovery kit is in {{ __vault_protect_kit.path }}. Keep a copy outside of Vault, and its password in another place.
 
     - name: Fail if a restore was tried and failed
       ansible.builtin.fail:

@@ -12,7 +12,6 @@
     mode: "0600"
   no_log: true
   diff: false
-  when: __vault_protect_cronjob.secret_file | length > 0
 
 # The CronJob runs only after you apply it, but the proof and the kit need a snapshot now.
 - name: Take the first snapshot from the controller

@@ -11,8 +11,8 @@ import subprocess
 import uuid
 from pathlib import Path
 
-import boto3
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
@@ -20,16 +20,21 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultAuthError,
     VaultPermissionError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access, plan, proof
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access, plan, proof, storage
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import inspect_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.names import CANARY, MARK
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host, find_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import check_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle, auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
+from lab.cloud import SeaweedFS
 from lab.debian import install_programs
+from lab.pki import write_private
+from lab.restored import node_options
 
 
 def inspect(node, name=None, **variables):
@@ -51,8 +56,8 @@ class User:
         self.cluster, self.root, self.kit, self.said = cluster, connect(cluster, cluster.root_token), {}, []
         self.bucket, self.questions = f"protect-{uuid.uuid4().hex[:8]}", []
         self.credentials = {"access_key": moto.access_key, "secret_key": moto.environment["AWS_SECRET_ACCESS_KEY"]}
-        self.s3 = boto3.client("s3", "us-east-1", None, False, None, moto.endpoint, *self.credentials.values())
-        self.s3.create_bucket(Bucket=self.bucket)
+        self.s3 = moto.s3()
+        moto.create_bucket(self.bucket)
         self.url = f"s3://{self.bucket}/prod?endpoint_url={moto.endpoint}"
         self.host = inspect(cluster.nodes[0])
 
@@ -236,6 +241,7 @@ def test_refusals_and_check_mode_change_nothing(user):
         ({"vault_kit_password": None, "answers": ["one", "other"]}, "differ"),
         ({"vault_store": user.url.replace(user.bucket, "missing")}, "NoSuchBucket"),
         ({"vault_store": "/home/me/snapshots"}, "/home/me"),
+        ({"vault_store": {"prefix": "prod"}}, "type"),
         ({"vault_rpo": "soon"}, "vault_rpo"),
         ({"vault_protect_key_shares": "not-a-share"}, "vault_protect_key_shares"),
     ):
@@ -282,3 +288,76 @@ def test_each_host_gets_the_address_of_its_own_node(cluster):
     assert find_nodes(client, hosts, [])[hosts[2].name].url == explicit
     seal = hosts[0].facts["server"]["seals"][cluster.seal_type]
     assert seal == {name: value for name, value in cluster.seal[cluster.seal_type].items() if name != "current_key"}
+
+
+@pytest.mark.parametrize(
+    ("default_key", "seal_key", "chosen"),
+    [
+        ("", "", None),
+        ("key-1", "key-2", "key-1"),
+        ("arn:aws:kms:r:1:key/key-1", "key-1", None),
+        ("key-1", "alias/v", None),
+    ],
+)
+def test_the_default_encryption_is_never_the_seal_key(lab, default_key, seal_key, chosen):
+    moto = lab.moto
+    store = describe_bucket(moto)
+    rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": default_key}}
+    if default_key:
+        moto.s3().put_bucket_encryption(Bucket=store["bucket"], ServerSideEncryptionConfiguration={"Rules": [rule]})
+    completed = storage.complete_bucket(store, seal_key, is_new=True)
+    assert (completed["region"], completed.get("kms_key_id")) == (moto.region, chosen)
+    assert completed["server_side_encryption"] == ("aws:kms" if chosen else "AES256")
+    with pytest.raises(ProtectionError, match="seal key"):
+        storage.complete_bucket({**store, "kms_key_id": "arn:aws:kms:r:1:key/seal"}, "seal", is_new=True)
+
+
+def describe_bucket(server):
+    bucket = server.create_bucket(f"protect-{uuid.uuid4().hex[:8]}")
+    keys = {"access_key": server.access_key, "secret_key": server.secret_key}
+    return {"type": "s3", "bucket": bucket, "endpoint_url": server.endpoint, **keys}
+
+
+@pytest.mark.extra
+def test_a_real_s3_server_without_a_kms_accepts_the_chosen_options(tmp_path):
+    server = SeaweedFS(tmp_path)
+    server.start()
+    try:
+        options = describe_bucket(server)
+        store = open_store(storage.complete_bucket(options, "", is_new=True))
+        with store.writer("a-20260101T000000Z.snap") as writer:
+            writer.write(b"data")
+        assert store.check_protection("a-20260101T000000Z.snap") == []
+        with pytest.raises(CustodesError, match="403"):
+            storage.complete_bucket({**options, "secret_key": "wrong-secret"}, "", is_new=True)
+    finally:
+        server.kill()
+
+
+@pytest.mark.extra
+def test_with_auto_unseal_the_planned_restore_test_passes(lab, tmp_path):
+    cluster = lab.cluster("automatic", nodes=1)
+    cluster.initialize(wait_voters=False)
+    user, options = User(cluster, lab.moto), node_options(lab, cluster, tmp_path / "work")
+    assert "vault_restore_test" in proof.prove(user.protect()["proof"], LocalNode, {}).text
+    tester = Host("tester", {}, {**user.host.facts, "has_program": True})
+    result = user.protect(testers=[tester], answers=options["seal_credentials"].values())
+    user.back_up(result, tmp_path)
+    values = {
+        key.removeprefix("vault_restore_test_"): one
+        for key, one in result["restore_tests"]["tester"]["variables"].items()
+    }
+    (tmp_path / "credentials").mkdir()
+    for name, secret in values.pop("credentials").items():
+        write_private(tmp_path / "credentials" / name, secret.encode())
+        assert name.startswith("restore-")
+        assert secret not in json.dumps(values)
+    assert not any(
+        secret in json.dumps(user.kit["vault_secrets_node"]) for secret in options["seal_credentials"].values()
+    )
+    values["node"].update({name: options[name] for name in ("vault_binary", "work_directory")})
+    write_private(tmp_path / "test.json", json.dumps({**values, "state_directory": str(tmp_path)}).encode())
+    report = restore_test.run(restore_test.Settings.from_config(read_config(str(tmp_path / "test.json"), {})), {})
+    cluster.stop()
+    assert (report["problem"], report["warnings"]) == (None, [])
+    assert proof.prove(result["proof"], LocalNode, {}).is_proven

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any
 
 from ..base.errors import ProtectionError
 from ..stores.options import parse_stores
@@ -54,6 +54,12 @@ def list_own_stores(host: Host) -> list[Options]:
     return [store for store in list_installed(host) if storage.get_label(store) not in host.facts["added_stores"]]
 
 
+def list_current_stores(host: Host) -> list[Options]:
+    """Return the destinations from the last vault_store, and the user's own."""
+    added = [store for store in list_installed(host) if storage.get_label(store) in host.facts["added_stores"]]
+    return [*added, *list_own_stores(host)]
+
+
 def resolve(host: Host, store: Options) -> Options:
     """Return a destination of a host with its credentials in place of their names."""
     credentials = _get_credentials(host)
@@ -68,11 +74,8 @@ def convert_store(store: Options, installed: Options, files: dict[str, str], sec
     if options.get("ca_cert"):
         path = f"/etc/custodes/{storage.get_short_name(store)}-ca.pem"
         files[path], options["ca_cert"] = read_certificates(Path(options["ca_cert"])).decode(), path
-    replaced = storage.CREDENTIALS if storage.has_credentials(store) else ()
-    return {
-        **{key: one for key, one in installed.items() if key.removesuffix("_credential") not in replaced},
-        **options,
-    }
+    kept = {key: one for key, one in installed.items() if key.removesuffix("_credential") not in storage.CREDENTIALS}
+    return {**kept, **options}
 
 
 def plan_agent(host: Host, connection: Options, admin: Options, stores: Sequence[Options], *, is_node: bool) -> Options:
@@ -83,12 +86,13 @@ def plan_agent(host: Host, connection: Options, admin: Options, stores: Sequence
         admin: the options with which the controller logs in.
     """
     own, config = _get_own(host, "vault_snapshot_"), host.facts["configs"]["snapshot"]
-    values: Options = {"only_on_leader": is_node, "recovery_role": get_role_path(RECOVERY)}
+    values: Options = {"only_on_leader": is_node}
     values.update({name: config[name] for name in KEPT if config.get(name) not in (None, "")})
     if config:
         values["metrics_directory"] = str(config.get("metrics_file") or "").rpartition("/")[0]
     files: dict[str, str] = {}
-    vault = own.get("vault") or config.get("vault") or {}
+    installed = config.get("vault") or {}
+    vault = own.get("vault") or installed
     if not vault or ("vault" not in own and vault.get("mount_point") == AUTH_MOUNT):
         vault = dict(connection)
         if vault.get("ca_cert"):
@@ -97,15 +101,13 @@ def plan_agent(host: Host, connection: Options, admin: Options, stores: Sequence
     if own.keys() & set(_OWN_ACCESS):
         # The role manages a policy and an AppRole with the user's names or with its default names.
         values["admin"] = admin
-        values["recovery_role"] = config.get("recovery_role") or ""
         if "vault" not in own and vault.get("secret_id_credential") == "vault-secret-id":
             vault = {name: value for name, value in vault.items() if name not in ("role_id", "secret_id_credential")}
-    elif has_login:
-        values["recovery_role"] = config.get("recovery_role") or ""
-    elif (installed := config.get("vault") or {}).get("role_id") and installed.get("mount_point") != AUTH_MOUNT:
-        vault, values["recovery_role"] = {**installed, **vault}, config.get("recovery_role") or ""
-    else:
+    elif not has_login and installed.get("role_id") and installed.get("mount_point") != AUTH_MOUNT:
+        vault = {**installed, **vault}
+    elif not has_login:
         values.update(admin=admin, policy=get_policy_name(SNAPSHOT), approle=SNAPSHOT, approle_mount=AUTH_MOUNT)
+        values["recovery_role"] = get_role_path(RECOVERY)
     destinations, added, secrets = list_own_stores(host), [], _get_credentials(host)
     for store in stores:
         if (same := storage.find_same(store, destinations)) is None:
@@ -139,14 +141,15 @@ def find_test_node(host: Host) -> Options:
     return dict(host.variables.get("vault_restore_test_node") or installed)
 
 
-def plan_restore_test(host: Host, node: Options, stores: Sequence[Options], login: Optional[Login]) -> Options:
+def plan_restore_test(host: Host, node: Options, stores: Sequence[Options], login: Login) -> Options:
     """Return ``variables`` for the role vault_restore_test, and the ``files`` that they refer to."""
     own, config = _get_own(host, "vault_restore_test_"), host.facts["configs"]["restore-test"]
-    secrets, files = {**host.facts["credentials"], **own.get("credentials", {})}, {}
+    secrets = {**host.facts["credentials"], **own.get("credentials", {})}
+    files: dict[str, str] = {}
     node, canaries = dict(node), config.get("canaries") or [CANARY]
     if "restored_role_id" not in node:
         node.update(restored_mount_point=AUTH_MOUNT, restored_secret_id_credential="restore-secret-id")  # noqa: S106
-        node["restored_role_id"], secrets["restore-secret-id"] = map((login or {}).get, ("role_id", "secret_id"))
+        node["restored_role_id"], secrets["restore-secret-id"] = login["role_id"], login["secret_id"]
         canaries = [CANARY]
     node["seal_credentials"] = seal = dict(node.get("seal_credentials") or {})
     for option in [name for name in seal if not name.endswith("_credential")]:

@@ -32,10 +32,11 @@ def plan_cronjob(
 ) -> Options:
     """Return ``variables`` for the role vault_snapshot, and the manifest of the ``secret`` that the CronJob reads.
 
-    `variables` are those of the user. Raises ProtectionError for a directory, and FileError for a CA file.
+    `variables` are those of the user. `login` is empty if they have vault_snapshot_vault.
+    Raises ProtectionError for a directory, and FileError for a CA file.
     """
     pods, url = connection.kubernetes or {}, urlsplit(connection.url)
-    secrets = {"vault-secret-id": login["secret_id"]}
+    secrets = {"vault-secret-id": login["secret_id"]} if login else {}
     vault = {
         **{name: value for name, value in login.items() if name != "secret_id"},
         "secret_id_credential": "vault-secret-id",
@@ -43,7 +44,7 @@ def plan_cronjob(
         "url": f"{url.scheme}://{pods['statefulset']}-active.{pods['namespace']}.svc:{url.port}",
         "tls_server_name": connection.tls_server_name or "127.0.0.1",
     }
-    if connection.ca_cert:
+    if connection.ca_cert and login:
         vault["ca_cert"], secrets["ca.pem"] = f"{_MOUNT}/ca.pem", read_certificates(Path(connection.ca_cert)).decode()
     destinations = parse_stores(variables.get("vault_snapshot_destinations"), "vault_snapshot_destinations")
     for store in (one for one in stores if not storage.find_same(one, destinations)):
@@ -67,12 +68,15 @@ def plan_cronjob(
     }
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": secrets}
     manifest = str(values["vault_snapshot_kubernetes_manifest"])
-    # A Secret that the user maintains may have other keys, which this one would remove.
-    file = "" if "vault_snapshot_kubernetes_secret" in variables else f"{os.path.splitext(manifest)[0]}-secret.json"
-    step = f"kubectl apply -f {file} -f {manifest}. Then delete {file}." if file else f"kubectl apply -f {manifest}"
+    file = f"{os.path.splitext(manifest)[0]}-secret.json"
+    step = f"kubectl apply -f {file} -f {manifest}"
+    if "vault_snapshot_kubernetes_secret" in variables:
+        # The user's Secret may have other keys, which kubectl apply would remove.
+        step = f"kubectl -n {metadata['namespace']} patch secret {metadata['name']} --patch-file {file}"
+        step += f" && kubectl apply -f {manifest}"
     return {
         "variables": values,
         "secret": json.dumps(secret, indent=2, sort_keys=True) + "\n",
         "secret_file": file,
-        "next_step": f"No further snapshot is taken until you run: {step}",
+        "next_step": f"The snapshots begin only when you run: {step}. Then delete {file}, which has secrets.",
     }

@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypedDict
 
-from ..base.errors import CustodesError, RecoveryError
+from ..base.errors import RecoveryError
 from ..base.files import read_json, read_secret
 from ..recovery.server_config import read_options
 from ..recovery.server_process import ServerProcess, find_data_directory, find_server, read_main_pid
@@ -29,8 +29,8 @@ ADDED_STORES = "/etc/custodes/protect_vault.json"
 """Lists the destinations that came from vault_store. Only those are removed when vault_store changes."""
 
 _SEAL_OPTIONS = {
-    **{name: "" for name in ("endpoint", "address", "key_name", "mount_path", "namespace", "tls_server_name")},
-    **{name: "" for name in ("tenant_id", "client_id", "vault_name", "project", "key_ring", "crypto_key")},
+    **dict.fromkeys(("endpoint", "address", "key_name", "mount_path", "namespace", "tls_server_name"), ""),
+    **dict.fromkeys(("tenant_id", "client_id", "vault_name", "project", "key_ring", "crypto_key"), ""),
     "region": "AWS_REGION",
     "kms_key_id": "VAULT_AWSKMS_SEAL_KEY_ID",
     "current_key_id": "BAO_STATIC_SEAL_CURRENT_KEY_ID",
@@ -93,8 +93,7 @@ def inspect_host(options: Mapping[str, Any], run: Run) -> Facts:
                 facts["credentials"][name] = read_secret(file.with_name("credentials") / name)
     installed = parse_stores(facts["configs"]["snapshot"].get("destinations"), "the agent's destinations")
     for path in {*options["directories"], *(store["path"] for store in installed if store["type"] == "filesystem")}:
-        # The role creates a missing directory.
-        with suppress(CustodesError):
+        if os.path.isabs(path) and os.path.isdir(path):
             facts["directories"][path] = read_history(open_store(path))
     return facts
 
@@ -122,7 +121,7 @@ def _inspect_server(run: Run, service: str | None, port: int) -> Server:
         return {}
     settings, seals = read_options(process)
     return {
-        "service": units.get(process.pid) or _find_unit(process),
+        "service": units.get(process.pid) or _find_unit(process, run),
         "program": os.path.realpath(f"/proc/{process.pid}/exe").removesuffix(" (deleted)"),
         "data_path": find_data_directory(process) or "",
         "api_addr": read_variable(process.environment, "API_ADDR") or str(settings.get("api_addr") or ""),
@@ -131,10 +130,12 @@ def _inspect_server(run: Run, service: str | None, port: int) -> Server:
     }
 
 
-def _find_unit(process: ServerProcess) -> str:
+def _find_unit(process: ServerProcess, run: Run) -> str:
+    """Return "" for a server that was started by hand, which is in the unit of something else, such as SSH."""
     with suppress(OSError):
         unit = Path("/proc", str(process.pid), "cgroup").read_text(encoding="utf-8").strip().rpartition("/")[2]
-        return unit.removesuffix(".service") if unit.endswith(".service") else ""
+        is_own = unit.endswith(".service") and read_main_pid(run, unit) == process.pid
+        return unit.removesuffix(".service") if is_own else ""
     return ""
 
 

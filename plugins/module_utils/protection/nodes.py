@@ -74,6 +74,8 @@ def _guess(
         address = urlsplit(str(member.get("cluster_address")))
         if address.netloc in own or (not own and {member.get("hostname"), address.hostname} & set(names)):
             yield str(member.get("api_address") or "")
+    if len(peers) == 1:
+        yield url
     cluster = urlsplit(url)
     for port in (cluster.port or 8200, 8200):
         yield from (f"{cluster.scheme}://{f'[{name}]' if ':' in name else name}:{port}" for name in names)
@@ -91,6 +93,6 @@ def _choose(client: VaultClient, host: Host, urls: Sequence[str], cluster_id: st
         state = "belongs to another cluster" if node.serving else f"is {node.state}"
         problems.append(f"{url} {state}." if node.reachable else str(node.problem))
     raise ProtectionError(
-        f"Cannot find a working node of this cluster on {host.name}. {' '.join(problems[:3])} Start and unseal the node, "
-        "or set vault_api_addr for that host to an address that both the host and the controller can reach."
+        f"Cannot find a working node of this cluster on {host.name}. {' '.join(problems[:3])} Start and unseal "
+        "the node, or set vault_api_addr for that host to an address that both the host and the controller can reach."
     )

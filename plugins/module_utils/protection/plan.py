@@ -5,19 +5,19 @@
 
 from __future__ import annotations
 
-import os
 import platform
 import shutil
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import reduce
 from typing import Any, Optional
 
 from ..backup.schedule import read_rpo
 from ..base.errors import CustodesError, ProtectionError, StoreError
 from ..base.secret_values import clean_secrets
 from ..stores import open_store
-from ..stores.options import parse_stores
+from ..stores.options import REQUIRED, parse_stores
 from ..vault.client import VaultClient
 from ..vault.failures import check_raft
 from ..vault.health import NodeHealth, read_health
@@ -33,7 +33,12 @@ from .storage import Options
 DEFAULT_RPO = "30m"
 SETTINGS = (
     *("vault_store", "vault_store_credentials", "vault_rpo", "vault_kit_directory", "vault_kit_password"),
-    *("vault_protect_key_shares", "vault_snapshot_vault", "vault_snapshot_destinations", "vault_snapshot_recovery_role"),
+    *(
+        "vault_protect_key_shares",
+        "vault_snapshot_vault",
+        "vault_snapshot_destinations",
+        "vault_snapshot_recovery_role",
+    ),
     *(f"vault_snapshot_kubernetes_{name}" for name in cronjob.VARIABLES),
 )
 """The variables that apply to the whole cluster."""
@@ -107,17 +112,21 @@ class Preparation:
         in_pods = bool(self.client.connection.kubernetes)
         if in_pods:
             self._require("vault_snapshot_kubernetes_image", "Image of the CronJob, with Python, hvac and boto3")
-        test_nodes = {host.name: self._find_test_node(host) for host in self._list_testers(stores)}
+        test_nodes = {host.name: node for host in site.testers if (node := self._find_test_node(host, stores))}
         if self._unanswered:
             raise ProtectionError(f"There is no terminal for the questions. Set {'; '.join(self._unanswered)}.")
         stores = [self._check_store(store) for store in stores]
-        logins = {role: kit.get(name) or {} for role, name in _LOGINS.items() if in_pods or role != SNAPSHOT}
+        needs_pod_login = in_pods and "vault_snapshot_vault" not in self.settings
+        logins = {role: kit.get(name) or {} for role, name in _LOGINS.items() if needs_pod_login or role != SNAPSHOT}
         times = {role: access.read_login_time(self.client, role, login) for role, login in logins.items()}
         new_roles = [role for role in logins if times[role] is None]
         history = self._read_history(stores[0])
         since = max(time or 0 for time in times.values())
         is_proven = bool(history and history["proven"] and history["proven_at"] >= since and not new_roles)
-        previous = [*kit.get(_PREVIOUS, ()), *([logins[RECOVERY]] if RECOVERY in new_roles and logins[RECOVERY] else [])]
+        previous = [
+            *kit.get(_PREVIOUS, ()),
+            *([logins[RECOVERY]] if RECOVERY in new_roles and logins[RECOVERY] else []),
+        ]
         logins.update(dict.fromkeys(new_roles, _PLACEHOLDER))
         # This first pass raises the errors of the roles' variables and of the kit.
         result = self._describe(stores, test_nodes, logins, previous)
@@ -135,25 +144,33 @@ class Preparation:
                 since = max(since, access.read_login_time(self.client, role, logins[role]) or 0)
             result = self._describe(stores, test_nodes, logins, previous)
         is_changed, has_agents = bool(changes or new_roles), all(map(agents.list_installed, site.agents))
+        is_outdated = is_changed or bool(shares) or bool(history and history["newest_at"] < since)
         return {
             **result,
             "changed": is_changed or (site.check_mode and not has_agents),
             # In check mode, the roles cannot examine an agent whose logins and files do not exist yet.
             "continues": not site.check_mode or (has_agents and not is_changed),
-            "needs_snapshot": is_changed or bool(shares) or bool(history and history["newest_at"] < since),
+            # For pods, the controller takes this snapshot, and may have no access to the store.
+            "needs_snapshot": is_outdated and not (in_pods and history is None),
             "password": password,
             "kit_directory": self.settings.get("vault_kit_directory") or "vault-kit",
-            "proof": {**self._describe_proof(stores[0], logins[RESTORE_TEST], since), "key_shares": shares, "missing": missing},
+            "proof": {
+                **self._describe_proof(stores[0], logins[RESTORE_TEST], since),
+                "key_shares": shares,
+                "missing": missing,
+            },
             "notes": [*self._notes, *self._list_next_steps(), *([result["cronjob"]["next_step"]] if in_pods else [])],
         }
 
     def _check_cluster(self) -> None:
         site, client = self.site, self.client
-        if problems := {host.name: host.facts["problems"] for host in (*site.agents, *site.testers)}:
-            if listed := [f"{name}: {', '.join(found)}" for name, found in problems.items() if found]:
-                raise ProtectionError(f"These hosts cannot run the agent. {'. '.join(listed)}.")
+        problems = {host.name: ", ".join(host.facts["problems"]) for host in (*site.agents, *site.testers)}
+        if listed := [f"{name}: {found}" for name, found in problems.items() if found]:
+            raise ProtectionError(f"These hosts cannot run the agent. {'. '.join(listed)}.")
         if client.connection.namespace:
-            raise ProtectionError("A snapshot covers all namespaces. Unset VAULT_NAMESPACE, and use a root-level token.")
+            raise ProtectionError(
+                "A snapshot covers all namespaces. Unset VAULT_NAMESPACE, and use a root-level token."
+            )
         read_rpo(self.settings.setdefault("vault_rpo", DEFAULT_RPO), "vault_rpo")
         self._health = read_health(client, use_token=False)
         if not self._health.serving:
@@ -200,26 +217,22 @@ class Preparation:
         hosts, own = self.site.agents, self.settings.get("vault_snapshot_destinations")
         chosen = [agents.resolve(host, one) for host in hosts for one in agents.list_own_stores(host)]
         installed = [agents.resolve(host, one) for host in hosts for one in agents.list_installed(host)]
-        in_kit = parse_stores(kit.get("vault_recovery_store"), "the store of the kit")
-        wanted = self.settings.get("vault_store") or [
-            *(agents.resolve(host, one) for host in hosts[:1] for one in agents.list_own_stores(host)),
-            *(agents.resolve(host, one) for host in hosts[:1] for one in agents.list_installed(host)
-              if storage.get_label(one) in host.facts["added_stores"]),
-        ] or in_kit or own
+        in_kit = parse_stores(kit.get("vault_protect_store") or kit.get("vault_recovery_store"), "the store of the kit")
+        # Without vault_store, use the stores of the last run.
+        is_given = bool(self.settings.get("vault_store"))
+        last = [agents.resolve(host, one) for host in hosts[:1] for one in agents.list_current_stores(host)]
+        wanted = self.settings.get("vault_store") or [*map(storage.for_controller, last)] or in_kit
+        wanted = wanted or [*map(storage.for_controller, parse_stores(own, "vault_snapshot_destinations"))]
         wanted = wanted or self._require("vault_store", "Store for the snapshots, such as s3://BUCKET/PREFIX")
         stores: list[Options] = []
         for given in map(clean_secrets, parse_stores(wanted, "vault_store")):
-            known = [same for group in (in_kit, installed, chosen) if (same := storage.find_same(given, group))]
-            store: Options = {}
-            for options in (*known, given):
-                # The CA file of a host is not on the controller.
-                is_foreign = not os.path.exists(options.get("ca_cert") or "/") and (
-                    options is not given or not self.settings.get("vault_store")
-                )
-                skipped = [name for name in options if name.endswith("_credential") or (is_foreign and name == "ca_cert")]
-                store = storage.merge(store, {name: one for name, one in options.items() if name not in skipped})
-            if store["type"] != "filesystem" and not storage.has_credentials(given):
-                store = self._add_credentials(store, is_known=bool(known))
+            if not all(map(given.get, REQUIRED.get(given.get("type", ""), ("unknown type",)))):
+                open_store(given)
+            on_hosts = [same for group in (installed, chosen) if (same := storage.find_same(given, group))]
+            known = [*filter(None, [storage.find_same(given, in_kit)]), *map(storage.for_controller, on_hosts)]
+            store = reduce(storage.merge, [*known, given])
+            if store["type"] != "filesystem" and not (is_given and storage.has_credentials(given)):
+                store = self._add_credentials(store, is_known=bool(known) or storage.has_credentials(given))
             self.secrets += [store.get(name) for name in storage.CREDENTIALS]
             if not storage.find_same(store, stores):
                 stores.append(store)
@@ -230,9 +243,13 @@ class Preparation:
         if answer == "role":
             return {name: value for name, value in store.items() if name not in storage.CREDENTIALS}
         if answer and not (isinstance(answer, Mapping) and set(answer) <= set(storage.CREDENTIALS)):
-            raise ProtectionError(f"vault_store_credentials must be the word role, or a dictionary with {' and '.join(names)}.")
+            raise ProtectionError(
+                f"vault_store_credentials must be the word role, or a dictionary with {' and '.join(names)}."
+            )
         if not (answer or is_known):
-            variable = f"vault_store_credentials to {{{', '.join(f'{name}: ...' for name in names)}}}, or to the word role"
+            variable = (
+                f"vault_store_credentials to {{{', '.join(f'{name}: ...' for name in names)}}}, or to the word role"
+            )
             answer = self._ask_for(names, f"for {storage.get_label(store)}", "the nodes have their own role", variable)
         return storage.merge(store, clean_secrets(answer or {}))
 
@@ -252,7 +269,7 @@ class Preparation:
             storage.check_directory(store)
             self._notes.append(
                 f"{label} is a directory on each node. Unless it is a mount from another machine, the snapshots are "
-                "lost with the nodes. A recovery needs this directory, or a copy of it, at the same path on the controller."
+                "lost with the nodes. A recovery needs this directory, or a copy, at the same path on the controller."
             )
         elif store["type"] == "s3":
             seal_key = self._seal_options.get("kms_key_id", "?") if self._seal == "awskms" else ""
@@ -287,33 +304,39 @@ class Preparation:
         if not found:
             return None
         proven = max(found, key=lambda one: one["proven_at"])
-        return {**max(found, key=lambda one: one["newest_at"]), "proven": proven["proven"], "proven_at": proven["proven_at"]}
+        return {
+            **max(found, key=lambda one: one["newest_at"]),
+            "proven": proven["proven"],
+            "proven_at": proven["proven_at"],
+        }
 
-    def _list_testers(self, stores: Sequence[Options]) -> list[Host]:
-        usable = []
-        for host in self.site.testers:
-            if self._seal == "shamir":
-                problem = "an unattended test cannot unseal a Shamir seal"
-            elif not host.facts["has_program"] and "vault_binary" not in agents.find_test_node(host):
-                problem = "it lacks the program vault or bao"
-            elif stores and stores[0]["type"] == "filesystem" and stores[0]["path"] not in host.facts["directories"]:
-                problem = f"it lacks the directory {stores[0]['path']}"
-            else:
-                usable.append(host)
-                continue
-            self._notes.append(f"The restore test is not scheduled on {host.name}: {problem}.")
-        return usable
-
-    def _find_test_node(self, host: Host) -> Options:
-        node = agents.find_test_node(host)
-        if not any(map(node.get, ("seal_credentials", "allowed_hosts", "read_only_paths", "restored_role_id"))):
+    def _find_test_node(self, host: Host, stores: Sequence[Options]) -> Optional[Options]:
+        """Return the options of the restored node, or None with a note if the host cannot run the test."""
+        node, problem = agents.find_test_node(host), ""
+        store = stores[0] if stores and "vault_restore_test_stores" not in host.variables else {}
+        if self._seal == "shamir":
+            problem = "an unattended test cannot unseal a Shamir seal"
+        elif not host.facts["has_program"] and "vault_binary" not in node:
+            problem = "it lacks the program vault or bao"
+        elif store.get("type") == "filesystem" and store["path"] not in host.facts["directories"]:
+            problem = f"it lacks the directory {store['path']}"
+        elif store.get("age_recipients"):
+            problem = "it needs vault_restore_test_stores with age_identity"
+        elif not any(map(node.get, ("seal_credentials", "allowed_hosts", "read_only_paths", "restored_role_id"))):
+            # With the metadata service, a restored node could use the host's role for more than the seal.
+            has_role, names = self._seal in ("awskms", "azurekeyvault"), _SEAL_QUESTIONS.get(self._seal, ())
+            otherwise = "the restored node may use that host's own role" if has_role else "you want no restore test"
             variable = "vault_restore_test_node, with seal_credentials, or with allowed_hosts for the host's own role"
-            subject, names = f"of the {self._seal} seal, for the restore test on {host.name}", _SEAL_QUESTIONS.get(self._seal, ())
-            answers = self._ask_for(names, subject, "the restored node may use that host's own role", variable)
-            if not names:
-                self._unanswered.append(variable)
-            node.update({"seal_credentials": answers} if answers else {"allowed_hosts": [_METADATA_SERVICE]})
-        return {"seal_options": self._seal_options, **node}
+            subject = f"of the {self._seal} seal, for the restore test on {host.name}"
+            if answers := self._ask_for(names, subject, otherwise, variable):
+                node["seal_credentials"] = answers
+            elif has_role:
+                node["allowed_hosts"] = [_METADATA_SERVICE]
+            else:
+                problem = f"it needs {variable}"
+        if problem:
+            self._notes.append(f"The restore test is not scheduled on {host.name}: {problem}.")
+        return None if problem else {"seal_options": self._seal_options, **node}
 
     def _get_source(self) -> Optional[Host]:
         """Return the host that takes the next snapshot."""
@@ -324,7 +347,12 @@ class Preparation:
         """Return the key shares, or what is missing for a proof."""
         source, threshold = self._get_source(), (self._health.seal or {}).get("threshold") or 1
         if self._seal != "shamir":
-            return [], "" if is_scheduled else "with auto-unseal, it needs a host in the inventory group vault_restore_test"
+            return (
+                [],
+                ""
+                if is_scheduled
+                else "with auto-unseal, it needs a suitable host in the inventory group vault_restore_test",
+            )
         if history is None:
             return [], f"the controller needs its own access to {storage.get_label(store)}"
         if store.get("age_recipients") and not store.get("age_identity"):
@@ -335,7 +363,9 @@ class Preparation:
         shares = parse_key_shares(answer, origin)
         # The holders of the shares may take turns.
         while answer is None or (len(shares) < threshold and origin not in self.settings and answer):
-            question = f"Unseal key shares, to prove the snapshot ({threshold - len(shares)} more). Leave it empty to skip"
+            question = (
+                f"Unseal key shares, to prove the snapshot ({threshold - len(shares)} more). Leave it empty to skip"
+            )
             answer = self.site.ask(question, True) or ""
             try:
                 shares = parse_key_shares([*shares, *parse_key_shares(answer, "the answer")])
@@ -365,16 +395,26 @@ class Preparation:
         site, connection, health = self.site, self.client.connection, self._health
         tls = {name: value for name in ("ca_cert", "tls_server_name") if (value := getattr(connection, name))}
         shared = {"vault_rpo": self.settings["vault_rpo"], "vault_product": health.product or "vault"}
-        result: Options = {"agents": {}, "restore_tests": {}, "cronjob": {}, "stores": stores, "rpo": shared["vault_rpo"]}
+        result: Options = {
+            "agents": {},
+            "restore_tests": {},
+            "cronjob": {},
+            "stores": stores,
+            "rpo": shared["vault_rpo"],
+        }
         result["connection"] = {**site.admin, **tls, "url": connection.url}
         for host in site.agents:
             url = self._nodes[host.name].url if host.name in self._nodes else site.admin["url"]
-            plan = agents.plan_agent(host, {"url": url, **tls}, result["connection"], stores, is_node=host.name in self._nodes)
+            plan = agents.plan_agent(
+                host, {"url": url, **tls}, result["connection"], stores, is_node=host.name in self._nodes
+            )
             result["agents"][host.name] = {**plan, "variables": {**shared, "vault_api_addr": url, **plan["variables"]}}
         for host in (one for one in site.testers if one.name in test_nodes):
-            result["restore_tests"][host.name] = agents.plan_restore_test(host, test_nodes[host.name], stores[:1], logins[RESTORE_TEST])
+            result["restore_tests"][host.name] = agents.plan_restore_test(
+                host, test_nodes[host.name], stores[:1], logins[RESTORE_TEST]
+            )
         if connection.kubernetes:
-            result["cronjob"] = cronjob.plan_cronjob(self.settings, connection, stores, logins[SNAPSHOT])
+            result["cronjob"] = cronjob.plan_cronjob(self.settings, connection, stores, logins.get(SNAPSHOT, {}))
             result["cronjob"]["variables"].update(shared)
         for plan in (*result["agents"].values(), *result["restore_tests"].values(), result["cronjob"]):
             agents.check_extra_variables(plan.get("variables", {}), site.extra)
@@ -387,6 +427,8 @@ class Preparation:
             **{f"vault_recovery_{name}": value for name, value in {**tls, "resolve": connection.resolve}.items()},
             **{_LOGINS[role]: login for role, login in logins.items()},
             _PREVIOUS: previous,
+            # No host remembers the retention and the object lock of a CronJob.
+            "vault_protect_store": connection.kubernetes and [{**store, "age_identity": None} for store in stores],
         }
         devices = (self.client.get_optional("sys/audit") or {}).get("data") or {}
         logs = [str((device.get("options") or {}).get("file_path")) for device in devices.values()]
@@ -408,7 +450,10 @@ class Preparation:
             "vault_api_addr": self._nodes[host.name].url,
             "vault_product": self._health.product,
             "vault_recovery_service": service,
-            **{f"vault_recovery_{verb}_command": service and f"systemctl {verb} {service}" for verb in ("stop", "start")},
+            **{
+                f"vault_recovery_{verb}_command": service and f"systemctl {verb} {service}"
+                for verb in ("stop", "start")
+            },
             "vault_recovery_data_path": server.get("data_path"),
             "vault_quorum_node_id": server.get("node_id"),
         }
@@ -418,7 +463,9 @@ class Preparation:
         site, labels = self.site, ", ".join(map(storage.get_label, stores))
         where = ", ".join(host.name for host in site.agents) or "a CronJob"
         lines = [*changes, f"Take snapshots on {where} for an objective of {self.settings['vault_rpo']}, into {labels}"]
-        dropped = {label for host in site.agents for label in host.facts["added_stores"]} - set(map(storage.get_label, stores))
+        dropped = {label for host in site.agents for label in host.facts["added_stores"]} - set(
+            map(storage.get_label, stores)
+        )
         lines += [f"Stop writing to {label}, whose snapshots stay" for label in sorted(dropped)]
         if not is_proven:
             lines.append(f"Leave the snapshot unproven: {missing}" if missing else "Prove a snapshot by restoring it")
@@ -428,8 +475,8 @@ class Preparation:
     def _list_next_steps(self) -> list[str]:
         if self._seal == "shamir":
             return []
-        return [
+        note = (
             f"If the key of the {self._seal} seal is lost, only an escrow snapshot can recover the cluster. Make one "
-            "while the key works: ansible-playbook custodes.security_dr.escrow_vault_snapshot, with the variables in "
-            "the section Escrow of docs/guides/backups.md."
-        ]
+            "with the playbook escrow_vault_snapshot while the key works. The table below has the command."
+        )
+        return [note]

@@ -22,8 +22,15 @@ Options = dict[str, Any]
 
 QUESTIONS = {"s3": ("access_key", "secret_key"), "gcs": ("service_account_key",), "azure": ("sas_token",)}
 """The credentials to ask for, by type of store."""
-CREDENTIALS = (*(name for names in QUESTIONS.values() for name in names), "session_token", "access_token", "account_key")
+CREDENTIALS = (
+    *(name for names in QUESTIONS.values() for name in names),
+    "session_token",
+    "access_token",
+    "account_key",
+)
 
+_PART = {"Body": b"check", "ContentMD5": "C6RDnumkbZ2fFMYPiPRfhw=="}
+"""A bucket with a default object lock refuses a part without a checksum."""
 _HIDDEN_FROM_SERVICE = r"/(home|root|tmp|var/tmp|run/user)(/|$)"
 _RECOVERY_IGNORES = {*BACKUP_OPTIONS, "max_mib_per_second", "object_lock_mode", "object_lock_days", "age_identity"}
 
@@ -76,9 +83,9 @@ def complete_bucket(store: Options, seal_key: str, *, is_new: bool) -> Options:
         ProtectionError: the store would be encrypted with the seal key.
         StoreError: the store refuses its credentials. Without credentials, the controller's own are only tried.
     """
-    open_store(store)
     if not is_new:
         return store
+    open_store(store)
     if seal_key and _get_key_id(str(store.get("kms_key_id"))) == _get_key_id(seal_key):
         raise ProtectionError(
             f"The kms_key_id of {get_label(store)} is Vault's seal key, so a loss of that key would also destroy the "
@@ -86,13 +93,16 @@ def complete_bucket(store: Options, seal_key: str, *, is_new: bool) -> Options:
         )
     store, default_key = dict(store), ""
     with suppress(StoreError):
-        head = Bucket(store).without_retries().send("head_bucket", "read the region")
+        bucket = _open_bucket(store)
+        head = bucket.send("head_bucket", "read the region")
         if region := head.get("BucketRegion") or head["ResponseMetadata"]["HTTPHeaders"].get("x-amz-bucket-region"):
             store.setdefault("region", region)
-        response = Bucket(store).without_retries().send("get_bucket_encryption", "read the default encryption")
+        response = bucket.send("get_bucket_encryption", "read the default encryption")
         for rule in response.get("ServerSideEncryptionConfiguration", {}).get("Rules", ()):
             default_key = rule.get("ApplyServerSideEncryptionByDefault", {}).get("KMSMasterKeyID") or ""
-    choices = [{}] if {"server_side_encryption", "kms_key_id"} & set(store) else _list_choices(store, default_key, seal_key)
+    choices = (
+        [{}] if {"server_side_encryption", "kms_key_id"} & set(store) else _list_choices(store, default_key, seal_key)
+    )
     if not has_credentials(store):
         return {**store, **choices[-1 if store.get("endpoint_url") and not default_key else 0]}
     for choice in choices[:-1]:
@@ -101,6 +111,11 @@ def complete_bucket(store: Options, seal_key: str, *, is_new: bool) -> Options:
                 return {**store, **choice}
     _try_upload({**store, **choices[-1]})
     return {**store, **choices[-1]}
+
+
+def _open_bucket(store: Options) -> Bucket:
+    # A service without a KMS refuses encryption with HTTP 500, which a retry would only repeat.
+    return Bucket({**store, "retries": 0, "timeout": 10})
 
 
 def _get_key_id(key: str) -> str:
@@ -122,13 +137,13 @@ def _list_choices(store: Options, default_key: str, seal_key: str) -> list[Optio
 
 def _try_upload(store: Options) -> bool:
     """Start and abort an upload. Return whether the service confirms the encryption, which some services ignore."""
-    bucket, encryption = Bucket(store).without_retries(), store.get("server_side_encryption", "aws:kms")
+    bucket, encryption = _open_bucket(store), store.get("server_side_encryption", "aws:kms")
     key, action = f"{store.get('prefix', '').strip('/')}/custodes-access-check".lstrip("/"), "test an upload"
     request = {"ServerSideEncryption": encryption, "SSEKMSKeyId": store.get("kms_key_id")}
     arguments = {name: value for name, value in request.items() if value not in (None, "none")}
     upload = bucket.send("create_multipart_upload", action, Key=key, **arguments)
     try:
-        part = bucket.send("upload_part", action, Key=key, UploadId=upload["UploadId"], PartNumber=1, Body=b"check")
+        part = bucket.send("upload_part", action, Key=key, UploadId=upload["UploadId"], PartNumber=1, **_PART)
     finally:
         with suppress(StoreError):
             bucket.send("abort_multipart_upload", action, Key=key, UploadId=upload["UploadId"])
@@ -150,6 +165,12 @@ def get_short_name(store: Mapping[str, Any]) -> str:
     return f"store-{hashlib.sha256(get_label(store).encode()).hexdigest()[:8]}"
 
 
+def for_controller(store: Mapping[str, Any]) -> Options:
+    """Return a host's destination without the options that refer to files of that host."""
+    skipped = ("profile", *(() if os.path.exists(store.get("ca_cert") or "") else ("ca_cert",)))
+    return {name: value for name, value in store.items() if name not in skipped and not name.endswith("_credential")}
+
+
 def for_recovery(store: Mapping[str, Any]) -> Options:
     """Return the options with which a recovery reads a store."""
     return {name: value for name, value in store.items() if name == "type" or name not in _RECOVERY_IGNORES}
@@ -160,7 +181,12 @@ def format_iam_policy(store: Mapping[str, Any]) -> str:
     region, key = str(store.get("region") or "*"), str(store.get("kms_key_id") or "")
     partition = "aws-cn" if region.startswith("cn-") else "aws-us-gov" if region.startswith("us-gov-") else "aws"
     bucket = f"arn:{partition}:s3:::{store['bucket']}"
-    settings = ("BucketVersioning", "BucketObjectLockConfiguration", "EncryptionConfiguration", "BucketPublicAccessBlock")
+    settings = (
+        "BucketVersioning",
+        "BucketObjectLockConfiguration",
+        "EncryptionConfiguration",
+        "BucketPublicAccessBlock",
+    )
     objects = ["GetObject", "PutObject", "AbortMultipartUpload", "DeleteObject"]
     objects += ["PutObjectTagging"] if store.get("tags") else []
     objects += ["GetObjectRetention", "PutObjectRetention"] if store.get("object_lock_mode") else []
