@@ -30,7 +30,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """Run the task."""
         super().run(tmp, task_vars)
         options = self.validate_argument_spec(argument_spec=SPEC)[1]
-        assessment, files = options["assessment"], []
+        assessment = options["assessment"]
+        files: list[str] = []
         for line, verdict in report.format_table(assessment):
             Display().display(line, color=COLORS.get(verdict))
         if not self._task.check_mode:

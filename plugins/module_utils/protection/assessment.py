@@ -134,6 +134,12 @@ class Assessment:
         return next((snapshot.key_id for snapshot in self._snapshots if snapshot.key_id), "")
 
     @property
+    def _key_region(self) -> str | None:
+        """The only region of the seal key, if that is known. A multi-Region key can have replicas."""
+        key = KEY_ARN.fullmatch(self._key_id)
+        return key["region"] if key and not key["key"].startswith("mrk-") else None
+
+    @property
     def _has_other_storage(self) -> bool:
         return self.cluster.storage not in ("", "raft")
 
@@ -224,9 +230,15 @@ class Assessment:
             return Verdict(FAILS, ALL, f"{store.label} and the cluster are both in {site}.", elsewhere)
         if restore.verdict != SURVIVES:
             return restore
+        is_escrow = isinstance(store.snapshot, Snapshot) and store.snapshot.is_escrow
+        if site == self._key_region and not is_escrow:
+            why = f"The snapshots need the seal key, which is in {site} with the cluster."
+            return Verdict(FAILS, ALL, why, self._fixes.escrow(self._key_id))
+        # A bucket in the region of the seal key is likely to be in the region of the cluster too.
+        is_cloud = is_aws(options) or (options["type"] == "gcs" and "endpoint_url" not in options)
         if site and region:
             why = f"The snapshots are in {region}, and the cluster is in {site}."
-        elif is_aws(options) or (options["type"] == "gcs" and "endpoint_url" not in options):
+        elif is_cloud and region != self._key_region:
             why = f"{store.label} is in a cloud service outside the cluster's data center."
         else:
             why = f"It is not known whether {store.label} is outside the cluster's site."
@@ -278,7 +290,9 @@ class Assessment:
             return Verdict(UNKNOWN, UNKNOWN, f"{why} No store was given to find an escrow snapshot.", fixes.assess())
         if unread := next((store.snapshot for store in self.stores if isinstance(store.snapshot, Unknown)), None):
             return self._unknown(unread, why, fixes.assess())
-        return Verdict(FAILS, ALL, f"{why} The stores, and vault_escrow_stores, have no escrow snapshot.", fix)
+        return Verdict(
+            FAILS, ALL, f"{why} No store has an escrow snapshot. If another one does, set vault_escrow_stores.", fix
+        )
 
     def _lose_logins(self) -> Verdict:
         cluster, protect = self.cluster, self._fixes.protect()
@@ -333,7 +347,7 @@ class Assessment:
             verb = "expires" if end > self.now else "expired"
             yield Finding("certificate_expires", f"{name} {verb} at {format_time(end)}. Renew it.")
         if isinstance(mount, Unknown):
-            message = self._unknown(mount, "Whether this cluster issues its own listener certificates.").why
+            message = self._unknown(mount, "The listeners' certificates may come from this cluster.").why
             yield Finding("certificate_from_cluster", message, checked=False)
         elif mount:
             yield Finding(
@@ -344,8 +358,7 @@ class Assessment:
 
     def _check_stores(self) -> Iterator[Finding]:
         key, elsewhere = KEY_ARN.fullmatch(self._key_id), self._fixes.protect_elsewhere()
-        # A multi-Region key can have replicas.
-        key_region = key["region"] if key and not key["key"].startswith("mrk-") else None
+        key_region = self._key_region
         for store in self.stores:
             region, site = _get_region(store), self._get_site(store)
             if isinstance(store.snapshot, Unknown) and len(self.stores) > 1:

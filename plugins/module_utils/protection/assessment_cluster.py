@@ -108,6 +108,8 @@ def _read_with_login(
             return Unknown("The token is not valid.", permission)
         except VaultError as error:
             return Unknown(str(error))
+        except LookupError as error:
+            return Unknown(f"A response lacks the field {error}.")
 
     login_permission = f"list on {RECOVERY_ROLE}/secret-id, update on {RECOVERY_ROLE}/secret-id-accessor/lookup"
     mounts = read(_read_mounts, "read on sys/mounts, read on sys/auth")
@@ -194,10 +196,11 @@ def _read_issuers(survey: Survey, mounts: Sequence[Mount]) -> dict[str, str] | U
     issuers = {}
     try:
         for path in (mount.path for mount in mounts if mount.type == "pki"):
-            ids = survey.keys(f"{path}issuers")
-            listed = survey.read(f"{path}issuers", list="true").get("key_info") or {} if ids else {}
+            if not survey.keys(f"{path}issuers"):
+                continue
+            listed = sanitize(survey.read(f"{path}issuers", list="true").get("key_info"), {str: {"key_id": str}})
             # An issuer without a key is only an imported certificate.
-            for name in (name for name in ids if listed.get(name, {}).get("key_id") != ""):
+            for name in (name for name, issuer in listed.items() if issuer["key_id"]):
                 issuers[str(survey.read(f"{path}issuer/{name}/json").get("certificate"))] = path
     except VaultError as error:
         return Unknown(str(error))

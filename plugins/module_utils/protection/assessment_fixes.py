@@ -19,6 +19,8 @@ from .assessment_stores import KEY_ARN, locate_escrow
 
 COLLECTION = "custodes.security_dr"
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}
+PLACEHOLDER = re.compile(r"\b(?:BUCKET|NEW_NODE|PROFILE|(?:STORE|CLUSTER)_REGION|SEAL\.yml|MIGRATION\.hcl)\b")
+"""The words that stand for a value that the assessment was not given."""
 _SCHEMES = {"s3": "s3", "gcs": "gs", "azure": "az"}
 
 
@@ -43,7 +45,7 @@ def _playbooks(*names: str, inventory: Sequence[str] = (), **variables: str) -> 
 
 @dataclass(frozen=True)
 class Fixes:
-    """The commands for one cluster. A word in capitals stands for a value that the assessment was not given.
+    """The commands for one cluster.
 
     Attributes:
         store: options of the first store, or None.

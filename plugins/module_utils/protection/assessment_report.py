@@ -14,6 +14,7 @@ from ..base.files import new_file, write_json
 from ..base.page import Page
 from ..base.text import escape_line
 from .assessment import FAILS, SOME, SURVIVES, UNKNOWN, VERDICTS, format_age
+from .assessment_fixes import PLACEHOLDER
 
 WIDTH = 100
 NAME = "vault-assessment"
@@ -44,6 +45,12 @@ def number_fixes(assessment: Mapping[str, Any]) -> dict[str, int]:
     """Return a number for each command. One command often fixes several rows."""
     commands = dict.fromkeys(one["fix"] for one in (*assessment["disasters"], *assessment["findings"]) if one["fix"])
     return {command: number for number, command in enumerate(commands, 1)}
+
+
+def describe_placeholders(assessment: Mapping[str, Any]) -> str:
+    """Return the sentence that names the words to replace in the commands, or ""."""
+    words = dict.fromkeys(PLACEHOLDER.findall(" ".join(number_fixes(assessment))))
+    return f"Replace {', '.join(words)} with your own." if words else ""
 
 
 def format_table(assessment: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
@@ -77,7 +84,8 @@ def format_table(assessment: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
             f"{'' if one['checked'] else 'Not checked: '}{one['message']} {fixes.get(one['fix'], '')}", "  - "
         )
     if fixes:
-        yield "\nFIXES (replace the words in capitals)", ""
+        yield "\nFIXES", ""
+        yield from wrap(describe_placeholders(assessment), "")
     for command, number in fixes.items():
         yield f"{number} {escape_line(command)}", ""
     yield f"\n{summarize(assessment)}", ""
@@ -92,6 +100,7 @@ def render_page(assessment: Mapping[str, Any]) -> str:
         cluster=describe_cluster(assessment),
         summary=summarize(assessment),
         fixes=number_fixes(assessment),
+        placeholders=describe_placeholders(assessment),
         styles=STYLES,
         worst=max((one["verdict"] for one in assessment["disasters"]), key=VERDICTS.index),
     )

@@ -156,7 +156,8 @@ def _examine(copy: Copy, cluster: Cluster, may_read: bool) -> Snapshot:
         raise _RejectedError(reason)
     if manifest and copy.entry.size not in (manifest.get("size"), manifest.get("stored_size")):
         raise _RejectedError("its size differs from its manifest")
-    passport, taken_at, doubt = get_passport(manifest), get_time(manifest).timestamp(), None
+    passport, taken_at = get_passport(manifest), get_time(manifest).timestamp()
+    doubt: Unknown | None = None
     is_identified, was_read = bool(source and cluster.id), may_read and FIELD not in manifest
     if was_read:
         uuids = [] if is_identified or isinstance(cluster.mounts, Unknown) else [one.uuid for one in cluster.mounts]
