@@ -55,7 +55,7 @@ CPU_TIME = str(TESTS / "tools" / "cpu_time.py")
 DRILLS = "tests/integration/test_dr_drill.py"
 """A layer of its own, because it takes minutes and mostly waits."""
 
-SCENARIO_LAYERS = {"default": "molecule-vault", "monitoring": "molecule-alerts"}
+SCENARIO_LAYERS = {"default": "molecule-vault", "protect": "molecule-vault", "monitoring": "molecule-alerts"}
 """The longest Molecule scenarios have their own layers, so that they run beside the others."""
 
 MEMORY_DIRECTORY, MIN_FREE_BYTES = "/dev/shm", 8 << 30

@@ -126,9 +126,9 @@ class Moto(S3Server):
 class SeaweedFS(S3Server):
     """SeaweedFS, a real S3 server with checksums, versions, object locks and paginated listings."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, address: str = "127.0.0.1") -> None:
         ports = {name: free_port() for name in ("master", "volume", "filer", "s3", "admin")}
-        self.endpoint = f"http://127.0.0.1:{ports['s3']}"
+        self.endpoint = f"http://{address}:{ports['s3']}"
         # Each server has a second port, for gRPC.
         options = {f"{name}.port": port for name, port in ports.items()}
         options |= {f"{name}.port.grpc": free_port() for name in ports}
@@ -136,7 +136,7 @@ class SeaweedFS(S3Server):
         # Two servers would compete for the default ports of these unused services.
         switches += ["s3.port.iceberg=0", "s3.port.lance=0", "metricsPort=0"]
         command = [
-            *(str(binary(SEAWEEDFS)), "mini", f"-dir={directory / 'data'}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1"),
+            *(str(binary(SEAWEEDFS)), "mini", f"-dir={directory / 'data'}", f"-ip={address}", f"-ip.bind={address}"),
             *(f"-{name}={port}" for name, port in options.items()),
             *(f"-{switch}" for switch in switches),
         ]

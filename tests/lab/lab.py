@@ -15,7 +15,7 @@ from functools import cached_property
 from pathlib import Path
 from types import TracebackType
 
-from .cloud import Moto
+from .cloud import Moto, SeaweedFS
 from .emulators import Azurite, FakeGcs
 from .loki import Loki
 from .pki import Authority
@@ -60,6 +60,14 @@ class Lab:
         self._stops.append(moto.stop)
         moto.start()
         return moto
+
+    @cached_property
+    def seaweedfs(self) -> SeaweedFS:
+        """A real S3 server without a KMS, started on first use."""
+        s3 = SeaweedFS(self.directory / "seaweedfs", self.address)
+        self._stops.append(s3.kill)
+        s3.start(180)
+        return s3
 
     @cached_property
     def gcs(self) -> FakeGcs:

@@ -30,6 +30,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
+from . import estate
 from .binaries import missing_vault, vault_binary
 from .fluent_bit import WHERE_FROM, fluent_bit_binary, portable_fluent_bit
 from .hosts import Hosts, agent_venv, debs, sweep, wheels
@@ -69,20 +70,19 @@ class Scenario:
     missing: Callable[[], str] = str
 
 
-def _vault_mounts(directory: Path) -> Mapping[Path, str]:
-    """Mount Vault, the agent's virtual environment, and wheels that pip uses instead of a package index."""
+def _agent_mounts(directory: Path) -> Mapping[Path, str]:
+    """Mount the agent's virtual environment, and wheels that pip uses instead of a package index."""
     config = directory / "pip.conf"
     config.write_text("[global]\nno-index = true\nfind-links = /srv/wheels\n")
+    return {agent_venv(): "/srv/venv.tar", wheels(): "/srv/wheels", config: "/etc/pip.conf"}
+
+
+def _vault_mounts(directory: Path) -> Mapping[Path, str]:
+    """Mount Vault and the agent's packages."""
     launcher = directory / "vault-launcher"
     # With one thread and fewer garbage collections, Vault uses less CPU time.
     launcher.write_text(f'#!/bin/sh\nexport GOMAXPROCS=1 GOGC=300\nexec {_PROGRAM} "$@"\n')
-    return {
-        vault_binary(): _PROGRAM,
-        launcher: _LAUNCHER,
-        agent_venv(): "/srv/venv.tar",
-        wheels(): "/srv/wheels",
-        config: "/etc/pip.conf",
-    }
+    return {vault_binary(): _PROGRAM, launcher: _LAUNCHER, **_agent_mounts(directory)}
 
 
 def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
@@ -233,6 +233,12 @@ def _no_fluent_bit() -> str:
 
 SCENARIOS = {
     "default": Scenario(("vault-1", "vault-2", "vault-3"), _vault_mounts, vault_inventory, missing_vault),
+    "protect": Scenario(
+        (*estate.NODES, estate.TESTER) if _IS_LONG else estate.NODES,
+        lambda directory: {vault_binary(): estate.MOUNTED_PROGRAM, **_agent_mounts(directory)},
+        estate.create,
+        missing_vault,
+    ),
     "host_detection": Scenario(
         ("app-1", "app-2") if _IS_LONG else ("app-1",),
         lambda _directory: {_ROOT / "molecule" / "host_detection" / "files": "/srv/lab"},

@@ -1,0 +1,71 @@
+---
+- name: Save CPU time in the short form
+  hosts: vault
+  gather_facts: false
+  become: true
+  tasks:
+    - name: Unpack the agent's virtual environment instead of creating it with pip
+      ansible.builtin.raw: tar -C / -xf /srv/venv.tar
+      changed_when: true
+      when: not lab_extra
+
+- name: Assess and protect the cluster
+  hosts: localhost
+  gather_facts: false
+  vars:
+    protect: ansible-playbook -i inventory custodes.security_dr.protect_vault -e vault_store={{ lab_estate.store | quote }}
+  tasks:
+    - name: Let Ansible poll less often and use pipelining in the short form
+      ansible.builtin.copy:
+        content: "[defaults]\ninternal_poll_interval = 0.01\n[connection]\npipelining = true\n"
+        dest: "{{ lab_home }}/.ansible.cfg"
+        mode: "0600"
+      when: not lab_extra
+
+    - name: Assess the unprotected cluster
+      lab_type:
+        command: ansible-playbook custodes.security_dr.assess_vault -e vault_store={{ lab_estate.store | quote }}
+        chdir: "{{ lab_home }}"
+        env: "{{ lab_estate.environment }}"
+
+    - name: Verify that the cluster survives only the loss of a node
+      ansible.builtin.assert:
+        that:
+          - lab_verdicts.node_lost == 'survives'
+          - lab_verdicts.cluster_lost == 'fails'
+          - lab_verdicts.secret_deleted == 'fails'
+
+    - name: Verify that --check changes nothing
+      ansible.builtin.include_tasks: tasks/expect_no_change.yml
+      vars:
+        command: "{{ protect }} --check"
+        answers: "{{ lab_answers }}"
+        reports_change: true
+      when: lab_extra
+
+    - name: Protect the cluster
+      lab_type:
+        command: "{{ protect }}"
+        chdir: "{{ lab_home }}"
+        env: "{{ lab_estate.environment }}"
+        answers: "{{ lab_answers }}"
+      register: protected
+
+    - name: Show the duration
+      ansible.builtin.debug:
+        msg: protect_vault took {{ protected.seconds }} s
+
+    - name: Verify that the output has no secret
+      ansible.builtin.assert:
+        that: secrets | select('in', protected.output) | list | length == 0
+      vars:
+        secrets: "{{ lab_estate.shares + [lab_estate.token, lab_estate.environment.AWS_SECRET_ACCESS_KEY, lab_kit_password] }}"
+
+    - name: Verify that a second run changes nothing, and asks only for the kit's password
+      ansible.builtin.include_tasks: tasks/expect_no_change.yml
+      vars:
+        command: "{{ protect }}"
+        answers:
+          Password of the recovery kit: "{{ lab_kit_password }}"
+        reports_change: false
+      when: lab_extra

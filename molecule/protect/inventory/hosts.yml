@@ -1,0 +1,15 @@
+---
+# Variables of the scenario. The commands under test do not see them: their inventory has only hosts and SSH settings.
+all:
+  vars:
+    lab_extra: "{{ lookup('ansible.builtin.env', 'LAB_EXTRA') == '1' }}"
+    lab_estate: "{{ lookup('ansible.builtin.file', lab_directory ~ '/estate.json') | from_json }}"
+    lab_home: "{{ lab_estate.environment.HOME }}"
+    lab_kit_password: correct horse battery staple
+    lab_answers:
+      (?i)password: "{{ lab_kit_password }}"
+      access_key for s3: "{{ lab_estate.environment.AWS_ACCESS_KEY_ID }}"
+      secret_key for s3: "{{ lab_estate.environment.AWS_SECRET_ACCESS_KEY }}"
+      key shares: "{{ lab_estate.shares | join(' ') }}"
+    lab_verdicts: >-
+      {{ (lookup('ansible.builtin.file', lab_home ~ '/vault-assessment.json') | from_json).disasters | items2dict(key_name='id', value_name='verdict') }}
