@@ -46,7 +46,7 @@ UNCHECKED = {
     **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "tail", "python3"), "standard tool on every host"),
     **dict.fromkeys(("df", "du", "sha256sum", "tar", "timedatectl"), "standard tool on every host"),
     **dict.fromkeys(("cd", "export", "read", "source"), "shell builtin"),
-    **dict.fromkeys(("cp", "editor", "ssh"), "standard tool on every controller"),
+    "ssh": "standard tool on every controller",
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
     "git": "it needs the address of the reader's repository",
     "helm": "its options depend on the chart",
