@@ -117,7 +117,7 @@
             seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
             seal_options: "{{ vault_escrow_seal | default({}) }}"
             seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"
-            stores: "{{ vault_escrow_stores | custodes.security_dr.stores('vault_escrow_stores') }}"
+            stores: "{{ vault_escrow_stores | custodes.security_dr.stores('vault_escrow_stores', controller=inventory_hostname == 'localhost') }}"
             canaries: "{{ vault_escrow_canaries | default([]) }}"
             must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
             vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"

@@ -56,7 +56,8 @@
       {{ vault_secrets_confirm_grants | default(__vault_secrets_answers.results | default([]) | selectattr('user_input', 'defined')
       | selectattr('user_input', 'eq', 'yes') | map(attribute='item')) }}
   module_defaults:
-    group/custodes.security_dr.vault: "{{ __vault_secrets_options }}"
+    group/custodes.security_dr.vault: >-
+      {{ __vault_secrets_options | custodes.security_dr.controller_connection if inventory_hostname == 'localhost' else __vault_secrets_options }}
   tasks:
     - name: Fail if the paths or the store are not set
       ansible.builtin.fail:

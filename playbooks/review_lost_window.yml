@@ -42,7 +42,8 @@
     __vault_lost_window_page: "{{ __vault_lost_window_directory }}/lost-window.html"
   module_defaults:
     group/custodes.security_dr.vault: >-
-      {{ vault_lost_window_vault | default({}) | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
+      {{ vault_lost_window_vault | default({}) | custodes.security_dr.controller_connection
+      | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
   tasks:
     - name: Fail if an option is unknown
       ansible.builtin.fail:
@@ -62,7 +63,7 @@
 
     - name: Compare the audit log with the restored cluster # noqa: jinja[spacing]
       custodes.security_dr.vault_lost_window_review:
-        sources: "{{ vault_lost_window_sources | default([]) }}"
+        sources: "{{ vault_lost_window_sources | default([]) | custodes.security_dr.controller_connection(environment=false) }}"
         recovery: "{{ omit if __vault_lost_window_has_times else __vault_lost_window_recovery }}"
         start: "{{ vault_lost_window_start | default(omit) }}"
         end: "{{ vault_lost_window_end | default(omit) }}"

@@ -12,7 +12,7 @@
     rpo: "{{ __assess_rpo | string | default(omit, true) }}"
     inventory: "{{ ansible_inventory_sources | select('exists') | list }}"
   module_defaults:
-    group/custodes.security_dr.vault: "{{ __assess_vault }}"
+    group/custodes.security_dr.vault: "{{ __assess_vault | custodes.security_dr.controller_connection }}"
   register: __assess_result
 
 - name: Show what the cluster would survive

@@ -19,6 +19,7 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.secret_prompt import FinalLineBreak
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
+from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
@@ -166,8 +167,7 @@ def _read_admin(settings: Mapping[str, Any], nodes: list[Host]) -> dict[str, Any
         raise ProtectionError(
             f"vault_protect_vault has {len(unknown)} unknown options. Use those of the Vault modules."
         )
-    if options.get("ca_cert"):
-        options["ca_cert"] = controller_path(options["ca_cert"])
+    options = controller_connection(options, environment=False)
     if options.get("kubernetes"):
         spec = {"kubernetes": CONNECTION_SPEC["kubernetes"]}
         checked = ArgumentSpecValidator(spec).validate({"kubernetes": controller_kubeconfig(options["kubernetes"])})

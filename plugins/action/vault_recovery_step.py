@@ -18,6 +18,7 @@ from ansible.module_utils.basic import missing_required_lib
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
@@ -135,6 +136,7 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
             is_path = os.path.lexists(controller_path(snapshot))
         for name in ("directory", "ca_cert", "metrics_file", *(["snapshot"] if is_path else [])):
             values[name] = controller_path(values.get(name, ""))
+        values["auth"] = controller_connection(values["auth"], environment=False)
         values["kubernetes"] = controller_kubeconfig(values.get("kubernetes", {}))
     except ValueError as error:
         raise RecoveryError(f"{error} Nothing was changed.") from None

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from typing import Any
 
@@ -51,7 +52,7 @@ _value:
 
 def stores(value: object, name: str = "stores", controller: bool = False) -> list[dict[str, Any]]:
     """Return the options of each store."""
-    return parse_stores(value, name, controller_path if controller else None)
+    return parse_stores(value, name, (lambda path: controller_path(os.path.expandvars(path))) if controller else None)
 
 
 class FilterModule:

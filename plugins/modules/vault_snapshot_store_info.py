@@ -85,7 +85,10 @@ stores:
 from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import describe_ignored
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import (
+    describe_missing,
+    summarize_stores,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
@@ -103,7 +106,7 @@ def main() -> None:
     def action() -> dict[str, object]:
         stores = [open_store(options) for options in module.params["stores"]]
         summary = summarize_stores(stores, module.params["limit"], datetime.now(timezone.utc))
-        for warning in describe_ignored(stores):
+        for warning in describe_missing(stores) + describe_ignored(stores):
             module.warn(warning)
         return {"changed": False, **summary}
 

@@ -15,7 +15,7 @@ from typing import IO
 
 from ..base.errors import FileError, RefusedError, SnapshotError, StoreError
 from ..base.files import explain, new_file, write_json
-from ..base.times import parse_datetime
+from ..base.times import normalize_time, parse_datetime
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
 from ..snapshot.chosen import ChosenSnapshot, RestoreTest, describe_content
 from ..snapshot.compression import unwrap
@@ -49,7 +49,7 @@ _MAX_UNDATED = 10
 
 def _parse_cutoff(name: str) -> datetime | None:
     try:
-        return parse_datetime(name)
+        return parse_datetime(normalize_time(name))
     except ValueError:
         return None
 
@@ -308,7 +308,9 @@ def _report_undated(fetched: FetchResult, copies: Sequence[Copy]) -> None:
     reported = {fetched.copy.entry.name, *(rejection["name"] for rejection in fetched.rejected)}
     undated = [copy for copy in copies if copy.entry.taken_at == UNKNOWN_TIME and copy.entry.name not in reported]
     problem = "its age is unknown, because no time can be read from a manifest or from its tar header"
-    fetched.rejected += [_reject(copy, problem) for copy in undated[:_MAX_UNDATED]]
+    fetched.rejected += [
+        _reject(copy, problem if copy.entry.size else "it is empty") for copy in undated[:_MAX_UNDATED]
+    ]
 
 
 def _set_time(fetched: FetchResult) -> None:

@@ -61,12 +61,27 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict
         "snapshots": sorted(
             descriptions, key=lambda snapshot: (not snapshot["verified"], snapshot["flagged"] is not None)
         ),
-        "table": _format_table(descriptions, len(copies), now) + inventory.notes + describe_ignored(stores),
+        "table": [
+            *_format_table(descriptions, len(copies), now),
+            *(f"The store {label} was not listed completely. {escape_line(text)}" for label, text in problems.items()),
+            *describe_missing(stores),
+            *inventory.notes,
+            *describe_ignored(stores),
+        ],
         "stores": [
             {**_describe_store(store, copies, problems.get(store.label)), "ignored": inventory.ignored[store.label]}
             for store in stores
         ],
     }
+
+
+def describe_missing(stores: Sequence[Store]) -> list[str]:
+    """Return one warning for each store whose last listing found no directory. The first backup creates it."""
+    return [
+        f"The store {store.label} does not exist on this host. Check its path and its mount."
+        for store in stores
+        if getattr(store, "is_missing", False)
+    ]
 
 
 def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datetime) -> list[str]:
@@ -83,6 +98,7 @@ def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datet
         status = "escrow" if manifest.get("escrow_of") else "verified" if snapshot["verified"] else "no manifest"
         if snapshot["verified"] and snapshot["size"] not in (manifest.get("size"), manifest.get("stored_size")):
             status = "wrong size"
+        status = status if snapshot["size"] or snapshot["verified"] else "empty"
         status = "unreadable manifest" if snapshot["problem"] else "flagged" if snapshot["flagged"] else status
         status += f", restore test {snapshot['restore_test']['result']}" if snapshot["restore_test"] else ""
         rows.append([snapshot["name"], age, size, manifest.get("seal_type") or "unknown", status, snapshot["store"]])
@@ -114,7 +130,7 @@ def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> di
         "count": len(entries),
         "unverified": sum(not entry.has_manifest for entry in entries),
         "size": sum(entry.size for entry in entries),
-        "warnings": warnings + describe_ignored([store]),
+        "warnings": warnings + describe_missing([store]) + describe_ignored([store]),
     }
 
 

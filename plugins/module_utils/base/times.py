@@ -21,6 +21,21 @@ if TYPE_CHECKING:
 _RFC_3339 = r"(?a)(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)(\.\d+)?(Z|[+-]\d\d:\d\d)"
 
 
+def normalize_time(value: object) -> str:
+    """Return an option's time as RFC 3339, from any form that this collection prints. Other text stays."""
+    match = re.fullmatch(
+        r"(?ai)(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?(\d\d)(\.\d+)?)? ?(?:UTC|Z|([+-]\d\d:\d\d))",
+        str(value).strip(),
+    )
+    if match is None:
+        return str(value)
+    year, month, day, hour, minute, second, fraction, zone = match.groups("")
+    # Python 3.9 accepts only three or six decimals.
+    return (
+        f"{year}-{month}-{day}T{hour}:{minute}:{second or '00'}{fraction and fraction.ljust(7, '0')[:7]}{zone or 'Z'}"
+    )
+
+
 def parse_datetime(text: str) -> datetime:
     """Return an ISO 8601 time, also with the suffix Z, which Python 3.9 does not support. Raises ValueError."""
     from datetime import datetime  # noqa: PLC0415 - see above

@@ -12,7 +12,7 @@ from typing import Any, Optional
 from ..base.command_output import hide_in_output
 from ..base.redaction import Redactor
 from ..base.text import escape_line, shorten_output
-from ..base.times import format_exact_time
+from ..base.times import format_exact_time, normalize_time, parse_exact_time
 from .earlier import without_earlier_keys
 
 Result = dict[str, Any]
@@ -39,7 +39,8 @@ def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datet
     if window_end is None:
         return ""
     prefix_length = len("2026-11-27T22:00")
-    if format_exact_time(now)[:prefix_length] >= window_end[:prefix_length]:
+    end = parse_exact_time(normalize_time(window_end))
+    if format_exact_time(now)[:prefix_length] >= (format_exact_time(end) if end else window_end)[:prefix_length]:
         return f"the maintenance window ended at {window_end}"
     if "alerts" not in firing:
         return str(firing.get("msg") or "Alertmanager was not queried")

@@ -12,6 +12,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ..base.errors import DrillError
+from ..base.times import normalize_time, parse_exact_time
 from ..net.addresses import normalize_address
 from ..vault.addresses import spelled_as
 
@@ -169,10 +170,10 @@ def _check_approval(settings: Settings, now: datetime) -> Iterator[str]:
             "a service, use dr_drill_mode=rehearsal."
         )
     window, minute = settings.window, f"{now.astimezone(timezone.utc):%Y-%m-%dT%H:%MZ}"
-    if not all(re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\dZ", str(time), re.ASCII) for time in window.values()):
+    times = {name: parse_exact_time(normalize_time(time)) for name, time in window.items()}
+    if not all(times.values()):
         yield "dr_drill_window has an invalid time. Use UTC times such as 2026-11-27T20:00Z."
-    # Times in this format sort chronologically.
-    elif not ("begin" in window and window["begin"] <= minute < window.get("end", "")):
+    elif not ("begin" in times and times["begin"] <= now.timestamp() < times.get("end", 0)):
         yield (
             f"The current time {minute} is outside the maintenance window {window.get('begin', '(no begin)')} to "
             f"{window.get('end', '(no end)')}. Set dr_drill_window, in UTC."

@@ -21,7 +21,7 @@ from ..base.errors import AuditError, CustodesError, FileError, NewerFormatError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.formats import check_format
 from ..base.text import escape_line
-from ..base.times import format_exact_time, parse_exact_time
+from ..base.times import format_exact_time, normalize_time, parse_exact_time
 from ..base.untrusted import DataError, check_types
 from ..recovery.formats import read_record
 from ..snapshot.manifest import Manifest, known_dependencies, taken_by
@@ -70,10 +70,10 @@ def _read_recovery(path: Optional[str]) -> dict[str, Any]:
 
 
 def _parse_option(name: str, value: object) -> float:
-    if (result := parse_exact_time(str(value).replace(" ", "T"))) < 1:
+    if (result := parse_exact_time(normalize_time(value))) < 1:
         raise AuditError(
             f"Cannot review the lost window: the option {name} is {value!r:.40}. Nothing was changed. Give a date, a "
-            "time with seconds, and a time zone, such as 2026-11-24T14:00:00Z."
+            "time, and a time zone, such as 2026-11-24T14:00:00Z."
         )
     return result
 

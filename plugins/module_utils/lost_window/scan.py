@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from ..base.text import escape_line
 from ..base.times import format_exact_time
 from ..vault.audit import CANARY, MARKER_FIELD
 from . import kinds
@@ -35,9 +36,10 @@ from .spool import NODE_FILE, Spool
 UNKNOWN_DEVICE = "unknown"
 PROGRESS_LINES = 100_000
 MAX_GAPS = 50
+MAX_UNITS = 5
 WORDS_PER_QUERY = 20
 
-_VAULT_UNIT = re.compile(r"(vault|openbao|bao)\.service")
+_VAULT_UNIT = re.compile(r"(vault|openbao|bao)(@[\w:.\\-]+)?\.service")
 _UNREAD = {
     Unread.OMITTED: "Records whose message journalctl has left out: {}. Export the journal again with --all.",
     Unread.UNKNOWN_FORMAT: "Records with an entry in an unknown format: {}. Export the original lines.",
@@ -82,6 +84,7 @@ class Coverage:
     Attributes:
         entries: the number of entries in the window and in the overlap, without duplicates and read requests.
         unread: the number of lines that may hide an entry, by the reason.
+        foreign_units: the number of entries that are no witness because of their unit, by the unit.
         minutes: the minutes in which the canary had a response.
         devices: the audit devices whose HMAC of the marker the source contains, or UNKNOWN_DEVICE.
         is_raw: the source contains tokens in clear text.
@@ -93,6 +96,7 @@ class Coverage:
     last_time: float = 0
     is_raw: bool = False
     unread: Counter[Unread] = field(default_factory=Counter)
+    foreign_units: Counter[str] = field(default_factory=Counter)
     minutes: set[int] = field(default_factory=set)
     devices: set[str] = field(default_factory=set)
     problems: dict[str, None] = field(default_factory=dict)
@@ -107,9 +111,20 @@ class Coverage:
         if len(self.problems) < 20:
             self.problems[problem] = None
 
+    def note_foreign(self, unit: str) -> None:
+        """Count an entry from another unit than Vault's."""
+        name = escape_line(unit[:100]) or "no unit"
+        is_listed = name in self.foreign_units or len(self.foreign_units) < MAX_UNITS
+        self.foreign_units[name if is_listed else "other units"] += 1
+
     def describe(self, window: Window) -> dict[str, Any]:
         """Return the source's part of the record."""
         unread = [text.format(self.unread[reason]) for reason, text in _UNREAD.items() if self.unread[reason]]
+        if units := ", ".join(f"{count} from {unit}" for unit, count in self.foreign_units.items()):
+            unread.append(
+                f"Entries that confirm no change, because their unit is not vault, openbao or bao: {units}. If Vault "
+                "wrote them, export only their text with journalctl -u UNIT -o cat --all."
+            )
         return {
             "name": self.source.backend.name,
             "type": self.source.backend.type,
@@ -156,6 +171,8 @@ class Scan:
                 continue
             self.spool.add_entry(hash((entry.id, entry.time, entry.is_response)))
             coverage.last_time = max(coverage.last_time, entry.time)
+            if not witnesses:
+                coverage.note_foreign(_get_unit(entry.envelope))
             self._identify(entry, coverage, witnesses)
             event = to_event(entry, self.cluster)
             if event and (event.kind != kinds.KEY_USED or _is_new_version(event, key_versions)):
@@ -231,9 +248,13 @@ def _is_foreign_journal_line(record: Mapping[str, Any]) -> bool:
     """Return whether another program than Vault wrote a journal line. Every user can, and all sources receive it."""
     if not record.keys() & {"MESSAGE", "_SYSTEMD_UNIT", "_TRANSPORT", "SYSTEMD_UNIT", "systemd", "journald"}:
         return False
+    return not _VAULT_UNIT.fullmatch(_get_unit(record))
+
+
+def _get_unit(record: Mapping[str, Any]) -> str:
     # A user can set SYSTEMD_UNIT, unless the log pipeline has renamed the journal's trusted fields.
     name = "_SYSTEMD_UNIT" if record.keys() & {"_SYSTEMD_UNIT", "_TRANSPORT"} else "SYSTEMD_UNIT"
-    return not _VAULT_UNIT.fullmatch(get_text(get_object(record, "systemd"), "unit") or get_text(record, name))
+    return get_text(get_object(record, "systemd"), "unit") or get_text(record, name)
 
 
 def _is_new_version(event: Event, versions: dict[tuple[str, str], int]) -> bool:

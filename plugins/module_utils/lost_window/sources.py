@@ -8,12 +8,13 @@ Sources: the HTTP API documentation of Loki (query_range), OpenSearch and Elasti
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
 from functools import reduce
 from typing import Any, NamedTuple
-from urllib.parse import quote, urlencode
+from urllib.parse import quote, unquote, urlencode
 
 from ..base.errors import LogsError, ResponseTooLargeError
 from ..base.untrusted import DataError, check_types
@@ -91,9 +92,12 @@ def build_sources(options: Sequence[Mapping[str, Any]]) -> list[Source]:
                 backend = Backend(**values)
                 if backend.type not in FILE_TYPES:
                     validate_backend(backend)
+                elif url := re.fullmatch(r"(?i)file://(?:localhost)?(/.*)", backend.url):
+                    backend = backend._replace(url=unquote(url[1]))
                 elif not backend.url.startswith(("/", "~")):
                     raise LogsError(
-                        f"The url of the source {backend.name} must be an absolute path. Nothing was changed."
+                        f"The url of the source {backend.name} must be an absolute path or file:///PATH. "
+                        "Nothing was changed."
                     )
                 source = Source(backend, dict(match))
         if source is None:

@@ -43,7 +43,16 @@ def list_limits(record: ReviewRecord) -> Iterator[str]:
         if source["cut_lines"]:
             yield f"{source['name']}: lines with an incomplete entry: {source['cut_lines']}. Each may hide a change."
         if source["entries"] and (UNKNOWN_DEVICE in source["devices"] or not source["devices"]):
-            yield f"{source['name']}: not comparable. Some entries may have a salt that the restored cluster lacks."
+            known = (
+                "An entry of the canary has an HMAC that the restored cluster does not reproduce"
+                if source["devices"]
+                else "It has no entry of the canary or the backup that shows whether the restored cluster has its salt"
+            )
+            advice = "" if source["devices"] else " For later reviews, deploy the role vault_canary."
+            yield (
+                f"{source['name']}: not comparable. {known}. Its changes are listed, but a withdrawal whose HMAC "
+                f"matches nothing stays open. Check the open withdrawals manually.{advice}"
+            )
         if source["log_raw"]:
             yield f"{source['name']}: SECRETS IN CLEAR TEXT (log_raw). Treat the tokens and secrets in it as leaked."
     yield from (f"The audit device {name} is {text}." for name, text in record["devices"].items() if text != COMPARABLE)

@@ -75,6 +75,8 @@ class FilesystemStore:
         self._directory = Path(path)
         self.ignored_names: list[str] = []
         """Snapshots that the last listing left out because of their names."""
+        self.is_missing = False
+        """Whether the last listing found no directory."""
 
     @contextmanager
     def writer(self, name: str) -> Iterator[_FileWriter]:
@@ -94,6 +96,7 @@ class FilesystemStore:
 
     def _list(self, *, date_folders: bool) -> Listing:
         listing, pending, room = Listing(), [""], MAX_ENTRIES
+        self.is_missing = False
         while pending:
             folder = pending.pop()
             try:
@@ -116,6 +119,8 @@ class FilesystemStore:
                             listing.sizes[name] = entry.stat(follow_symlinks=False).st_size
             except FileNotFoundError:
                 self._check_parent()
+                if not folder:
+                    self.is_missing = True
             except OSError as error:
                 if not folder:
                     raise self._unreadable(error) from error

@@ -288,6 +288,8 @@ def _expand(options: dict[str, Any], resolve: Resolve) -> dict[str, Any]:
         options["endpoint_url"] = _format_endpoint(account)
     if resolve and isinstance(options.get("path"), str):
         options["path"] = resolve(options["path"])
+    if resolve and isinstance(options.get("ca_cert"), str):
+        options["ca_cert"] = resolve(os.path.expandvars(options["ca_cert"]))
     return options
 
 

@@ -5,9 +5,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Optional
+from urllib.parse import unquote
 
 from ..base.errors import Code, VaultApiError, VaultError, VaultPermissionError, VaultProxyError
 from ..base.untrusted import DataError, check_types, sanitize
@@ -51,6 +53,7 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
 
     Args:
         path: path as for ``vault kv get`` or ``vault read``: ``secret/app/db``, ``database/creds/readonly``.
+            It may also be the path or the URL of the API.
         values: also return the values.
         revoke_lease: False keeps a dynamic secret valid, for a caller that uses it.
 
@@ -60,9 +63,14 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
     Raises:
         VaultError: the server is unavailable (unreachable or sealed), or the token is not valid.
     """
-    path = path.strip("/")
+    url = re.match(r"(?i)https?://[^?#]*?/v1/([^?#]+)", path)
+    path = (unquote(url[1]) if url else path).strip("/")
     try:
         mount = _find_mount(client, path)
+        # A mount can be named v1 too.
+        if mount is None and not url and path.startswith("v1/"):
+            path = path[len("v1/") :]
+            mount = _find_mount(client, path)
         check_types(mount or {}, {"path": str, "options": dict})
         kv2 = mount is not None and (mount.get("options") or {}).get("version") == "2"
         read_path = path

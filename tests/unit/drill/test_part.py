@@ -21,6 +21,7 @@ FAULT = {"description": "stop loki", "rolled_back_at": None, "rolled_back_by": N
     [
         (None, DOWN, ""),
         ("2026-11-27T22:01Z", {"alerts": []}, ""),
+        ("2026-11-27 23:00 UTC", {"alerts": []}, ""),
         ("2026-11-27T22:00Z", {"alerts": []}, "the maintenance window ended at 2026-11-27T22:00Z"),
         ("2026-11-27T22:01Z", DOWN, "a real alert is firing: VaultDown"),
         ("2026-11-27T22:01Z", {"msg": "connection refused"}, "connection refused"),

@@ -237,3 +237,18 @@ def test_memory_does_not_grow_with_the_file(tmp_path, monkeypatch, content, coun
         tracemalloc.stop()
     assert found == count
     assert peak < len(content) / 2
+
+
+def test_an_instance_of_the_unit_counts_and_other_units_are_named(tmp_path):
+    def read(unit):
+        return review(tmp_path, join(compact(journal(line, _SYSTEMD_UNIT=unit)) for line in LINES))
+
+    assert read("vault@prod.service") == read("vault.service")
+    source, _changes, confirmed = read("user@1000.service")
+    assert confirmed == {False}
+    assert f"{source['entries']} from user@1000.service" in source["problems"][0]
+
+
+@pytest.mark.parametrize("url", ["file:///var/audit%20log", "file://localhost/var/audit log"])
+def test_a_source_can_be_a_file_url(url):
+    assert build_sources([{"name": "a", "type": "file", "url": url}])[0].backend.url == "/var/audit log"
