@@ -247,7 +247,7 @@ def test_refusals_and_check_mode_change_nothing(user):
     ):
         with pytest.raises(CustodesError, match=named):
             user.protect(**options)
-    result = user.protect(check_mode=True)
+    result = user.prepare(check_mode=True)
     assert (result["changed"], result["continues"]) == (True, False)
     assert user.list_objects() == before
     assert "Contents" not in user.s3.list_objects_v2(Bucket=user.bucket)

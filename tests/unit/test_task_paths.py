@@ -30,6 +30,7 @@ PATH_OPTIONS = {
 REVIEWED_PATHS = {
     "Only root can write to the directory.": (
         "/etc/systemd/system/",
+        "/etc/custodes",
         "/proc/",
         "/bin/sleep",
         "__alertmanager_routes_drop_in",
@@ -48,6 +49,7 @@ REVIEWED_PATHS = {
         "__configuration_remote.path",
         "__dr_drill_miner_directory.path",
         "__vault_escrow_directory.path",
+        "__vault_protect_state.path",
         "__vault_server_unpack.path",
         "__vault_snapshot_build_directory.path",
     ),
@@ -61,6 +63,8 @@ REVIEWED_PATHS = {
 """Beginnings of paths, by the reason why Ansible's modules may use them."""
 
 REVIEWED_LOOPS = {
+    "playbooks/protect_vault.yml": "Only root can write to /etc/custodes.",
+    "roles/vault_snapshot/tasks/objective.yml": "The files are in /etc, or the operator chose the path.",
     "roles/vault_snapshot/tasks/install.yml": "Only root can write to /opt and /etc.",
 }
 """Files with a task that takes its path from a loop."""

@@ -114,7 +114,10 @@ class Preparation:
             self._require("vault_snapshot_kubernetes_image", "Image of the CronJob, with Python, hvac and boto3")
         test_nodes = {host.name: node for host in site.testers if (node := self._find_test_node(host, stores))}
         if self._unanswered:
-            raise ProtectionError(f"There is no terminal for the questions. Set {'; '.join(self._unanswered)}.")
+            problem = f"There is no terminal for the questions. Set {'; '.join(self._unanswered)}."
+            if not (site.check_mode and stores):
+                raise ProtectionError(problem)
+            site.say(problem)
         stores = [self._check_store(store) for store in stores]
         needs_pod_login = in_pods and "vault_snapshot_vault" not in self.settings
         logins = {role: kit.get(name) or {} for role, name in _LOGINS.items() if needs_pod_login or role != SNAPSHOT}
