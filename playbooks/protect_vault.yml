@@ -35,10 +35,10 @@
   any_errors_fatal: true
   vars:
     __vault_protect_nodes: "{{ [] if hostvars['localhost'].vault_recovery_kubernetes | default({}) else groups['vault'] | default([]) }}"
-    __vault_protect_pattern: "{{ hostvars['localhost'].vault_snapshot_hosts | default('vault') }}"
+    __vault_protect_pattern: "{{ [hostvars['localhost'].vault_snapshot_hosts | default('vault')] | flatten | join(',') }}"
     __vault_protect_hosts:
       nodes: "{{ __vault_protect_nodes }}"
-      agents: "{{ q('ansible.builtin.inventory_hostnames', __vault_protect_pattern) if __vault_protect_nodes else [] }}"
+      agents: "{{ q('ansible.builtin.inventory_hostnames', __vault_protect_pattern) if __vault_protect_nodes and __vault_protect_pattern else [] }}"
       testers: "{{ groups['vault_restore_test'] | default([]) }}"
     __vault_protect_stores: "{{ vault_store | default([]) | custodes.security_dr.stores('vault_store') }}"
     __vault_protect_plan: "{{ hostvars['localhost'].__vault_protect_prepared }}"
