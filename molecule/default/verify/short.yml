@@ -1,19 +1,24 @@
 ---
-# The part of long.yml that `make test` runs.
+# The part of long.yml that `make test` runs. The scenario protect covers the snapshot agent and a total loss.
 - name: Initialize a new cluster and write a secret
   ansible.builtin.import_playbook: initialize.yml
 
-- name: Stop the third node
-  ansible.builtin.import_playbook: stop_node.yml
+- name: Take a snapshot for the restore test
+  hosts: localhost
+  gather_facts: false
+  vars:
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  tasks:
+    - name: Save a snapshot in the bucket
+      custodes.security_dr.vault_snapshot_backup:
+        url: "{{ hostvars[groups['vault'] | first].vault_api_addr }}"
+        ca_cert: "{{ lab_ca_file }}"
+        token: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).root_token }}"
+        stores: ["{{ lab_bucket_store | combine({'kms_key_id': lab_kms_key_id}) }}"]
+        state_directory: "{{ lab_directory }}/backup-state"
 
-- name: Verify that the timer takes a snapshot on the leader only
-  ansible.builtin.import_playbook: nightly_snapshot.yml
-
-- name: Verify that the canary runs beside the snapshot agent
+- name: Verify that the canary runs
   ansible.builtin.import_playbook: canary.yml
 
 - name: Verify that the timer restores the snapshot without an operator
   ansible.builtin.import_playbook: restore_test.yml
-
-- name: Remove Vault from the hosts, and rebuild the cluster from its store
-  ansible.builtin.import_playbook: total_loss.yml

@@ -76,7 +76,6 @@
       changed_when: false
       register: refused
       failed_when: refused.rc == 0 or 'vault_server_tls_key' not in refused.stdout or 'No host was changed' not in refused.stdout + refused.stderr
-      when: lab_extra
 
     - name: Run the playbook with the keys
       ansible.builtin.command:
