@@ -13,7 +13,7 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
 
-demo: setup ## back up a real cluster, lose all of it, and recover it, on loopback (V=1: all of Ansible's output)
+demo: setup ## assess and protect a real cluster, lose all of it, and recover it from the kit, on loopback (V=1: all of Ansible's output)
 	@$(PYTHON) -m demo $(VERBOSE)
 
 drill: setup ## run the quarterly drill on loopback and write its report, with a simulated Loki (V=1: all output)

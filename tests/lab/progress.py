@@ -7,15 +7,17 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import BinaryIO
 
+from .operator_shell import type_command
 from .pki import write_private
 from .playbook import ROOT, Playbook, ansible_playbook
 from .processes import LabError
@@ -90,6 +92,22 @@ class Progress:
             if not self._verbose:
                 self.line(f"\n{log_file.read_text(errors='replace')}")
             raise LabError(f"{playbook.name} exited with {status}{steps.failure}")
+
+    def type(self, command: str, cwd: Path, env: Mapping[str, str], answers: Mapping[str, str]) -> None:
+        """Run a command on a terminal, and answer its questions. Raises LabError if it fails, after its output."""
+
+        def show(text: str) -> None:
+            if self._verbose:
+                print(text, end="", flush=True)
+            elif tasks := re.findall(r"TASK \[(?:.* : )?(.*)\]", text):
+                self.now(tasks[-1])
+
+        self.note(f"$ {command}")
+        run = type_command(command, cwd, env, answers, show=show)
+        if run.rc != 0:
+            self.line("" if self._verbose else f"\n{run.output}")
+            raise LabError(f"`{command}` exited with {run.rc}")
+        self.took("Done", run.seconds)
 
     def _erase(self) -> None:
         if self._redraws:

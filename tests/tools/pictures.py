@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`make pictures`: recreate the pictures in docs/images. The recovery page comes from `make demo`."""
+"""`make pictures`: recreate the pictures in docs/images. `make demo` supplies the assessment and the recovery."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_html
-from demo import PAGE
+from demo import ASSESSMENT_PAGE, PAGE
 from lab.browser import Browser
 from lab.debian import install_programs
 from lab.drill_records import sample_records
@@ -24,6 +24,7 @@ def main() -> None:
     install_programs({"dot": "graphviz fonts-liberation"}, "The pictures")
     subprocess.run(["dot", "-Tpng", "-oarchitecture.png", "architecture.dot"], cwd=IMAGES, check=True)
     pages = {
+        "assessment-page": ASSESSMENT_PAGE.read_text(),
         "recovery-page": PAGE.read_text(),
         "dr-drill-report": render_html(sample_records(8), [], "2026-12-01"),
     }
@@ -31,8 +32,9 @@ def main() -> None:
         for name, html in pages.items():
             (file := Path(directory, f"{name}.html")).write_text(html)
             browser.open(file)
-            # The picture of a report ends with its timeline.
-            height = browser.value("document.querySelector('svg').getBoundingClientRect().bottom + 4")
+            # The picture of a report ends with its timeline, and that of the assessment with its table.
+            last = "table" if name == "assessment-page" else "svg"
+            height = browser.value(f"document.querySelector('{last}').getBoundingClientRect().bottom + 4")
             (IMAGES / f"{name}.png").write_bytes(browser.screenshot(int(height)))
     print(f"pictures: wrote {IMAGES.relative_to(ROOT)}")
 
