@@ -189,7 +189,9 @@ def _plan_roles(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iter
             # The role vault_snapshot sets the networks and the lifetime from its own variables.
             desired = {option: desired[option] for option in ("token_policies", "token_no_default_policy")}
         if current is None or not approle.has_options(current, desired):
-            change = Change(f"{'Update' if current else 'Create'} the login {role_path(role)}", role_path(role), desired)
+            change = Change(
+                f"{'Update' if current else 'Create'} the login {role_path(role)}", role_path(role), desired
+            )
             yield change if is_marked or current is None else f"the login {role_path(role)}"
 
 

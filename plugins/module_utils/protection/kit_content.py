@@ -26,7 +26,7 @@ from ..backup.recovery_kit import (
 from ..base.errors import ConfigError, FileError
 from ..base.files import explain, read_regular
 from ..base.redaction import find_inline_secrets
-from ..net.tls import decode_certificates
+from ..base.text_files import decode_certificates
 from ..stores.options import parse_stores
 
 

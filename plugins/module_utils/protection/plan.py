@@ -360,7 +360,8 @@ class Preparation:
             return [], f"the controller needs its own access to {storage.get_label(store)}"
         if store.get("age_recipients") and not store.get("age_identity"):
             return [], "the controller needs age_identity in vault_store to decrypt the snapshot"
-        if (obstacle := proof.find_obstacle(self._health.product, source and source.facts)) or self.site.check_mode:
+        obstacle = proof.find_obstacle(self._health.product, source.facts if source else None)
+        if obstacle or self.site.check_mode:
             return [], obstacle
         answer, origin = self.settings.get("vault_protect_key_shares"), "vault_protect_key_shares"
         shares = parse_key_shares(answer, origin)
@@ -421,7 +422,7 @@ class Preparation:
             result["cronjob"]["variables"].update(shared)
         for plan in (*result["agents"].values(), *result["restore_tests"].values(), result["cronjob"]):
             agents.check_extra_variables(plan.get("variables", {}), site.extra)
-        variables = {
+        variables: Options = {
             "vault_recovery_store": list(map(storage.for_recovery, stores)),
             "vault_recovery_canaries": [CANARY],
             "vault_recovery_rpo": shared["vault_rpo"],

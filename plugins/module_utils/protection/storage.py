@@ -38,7 +38,7 @@ _RECOVERY_IGNORES = {*BACKUP_OPTIONS, "max_mib_per_second", "object_lock_mode", 
 def get_label(store: Mapping[str, Any]) -> str:
     """Return the place of a store, without its server."""
     if store["type"] == "filesystem":
-        return os.path.normpath(store["path"])
+        return os.path.normpath(str(store["path"]))
     scheme = {"gcs": "gs", "azure": "az"}.get(store["type"], "s3")
     return scheme + format_label({**store, "bucket": store.get("bucket") or store.get("container")})[2:]
 
