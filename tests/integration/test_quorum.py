@@ -209,7 +209,7 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     check_run = recovery.run(check=True)
     assert check_run.rc == 0, check_run.output
     for settings, cause in (
-        ({"auth": {"token": "hvs.token\n"}}, "vault_recovery_auth"),
+        ({"auth": {"token": "hvs.to\nken"}}, "vault_recovery_auth"),
         ({"auth": {}, "key_shares": [], "generate_root_enabled": True}, "0 distinct key shares"),
     ):
         refused = recovery.run(**settings)

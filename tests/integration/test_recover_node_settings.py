@@ -44,7 +44,7 @@ def test_listener_that_requires_client_certificates(lab, origin, tmp_path):
 
     assert "requires a client certificate" in recovery.run().record["problem"]
 
-    malformed = recovery.run(auth={**certificate, "token": "not-for-the-output\n"})
+    malformed = recovery.run(auth={**certificate, "token": "not-for-the-output\nend"})
     assert "line break" in malformed.record["problem"]
     assert "not-for-the-output" not in malformed.output + json.dumps([malformed.record, recovery.journal])
     assert not read_health(client).initialized

@@ -10,6 +10,7 @@ import re
 import shutil
 import subprocess
 import sys
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -19,13 +20,20 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 def role_defaults(role):
-    """Return the defaults of a role. A renamed variable has the value that it gets if its earlier name is not set."""
+    """Return the defaults of a role. They have the values that they get without their earlier names and vault_rpo."""
     defaults = yaml.safe_load((ROOT / "roles" / role / "defaults" / "main.yml").read_text())
     for name, value in defaults.items():
         if match := re.fullmatch(
             rf"{{{{ lookup\('custodes.security_dr.renamed', '{name}', default=(.*)\) }}}}", str(value)
         ):
             defaults[name] = ast.literal_eval(re.sub(r"^__\S+ \| default", "", match[1]))
+        elif match := re.fullmatch(r"{{ vault_rpo \| default\((\d+), true\) }}", str(value)):
+            defaults[name] = int(match[1])
+        elif match := re.fullmatch(r"{{ __vault_snapshot_plan\.(\w+) }}", str(value)):
+            # Imported here, because this file also serves tools that run without the collection.
+            from ansible_collections.custodes.security_dr.plugins.module_utils.backup import objective
+
+            defaults[name] = getattr(objective.derive_plan(None, datetime.now(UTC)), match[1])
     return defaults
 
 

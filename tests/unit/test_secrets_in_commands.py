@@ -78,8 +78,10 @@ def test_diff_of_an_environment_file_shows_only_names() -> None:
 
 def test_errors_about_addresses_have_no_credentials() -> None:
     assert "Sesame" not in describe_proxy("http://vault", {"http": "http://u:Sesame\n@proxy"}, False)
-    with pytest.raises(VaultConfigError, match="'vault:8200/' is not"):
-        Connection("vault:8200/?token=Sesame")
+    for address in ("vault/?token=Sesame", "vault:8200/?token=Sesame"):
+        with pytest.raises(VaultConfigError) as refusal:
+            Connection(address)
+        assert "Sesame" not in str(refusal.value)
 
 
 @pytest.mark.parametrize(

@@ -98,6 +98,7 @@ def _keep_in_memory(pem: bytes) -> str:
 def _keep_copy(pem: bytes) -> IO[bytes]:
     import tempfile  # noqa: PLC0415 - few files need a copy
 
+    # Not through base/: the file is new, private and temporary, and its content is public.
     file = tempfile.NamedTemporaryFile(prefix="custodes-ca-", suffix=".pem")  # noqa: SIM115 - removed at the exit
     file.write(pem)
     file.flush()

@@ -75,8 +75,8 @@ def test_errors_keep_only_line_breaks_and_tabs() -> None:
 
 
 def test_module_escapes_its_message_and_still_hides_secrets(capsys: pytest.CaptureFixture[str]) -> None:
-    with patch_module_args({"password": "hidden\r"}), pytest.raises(SystemExit):
-        SecurityDrModule({"password": {"no_log": True}}, vault=False).fail_json(msg="\x1b[2J hidden\r.")
+    with patch_module_args({"password": "hid\rden"}), pytest.raises(SystemExit):
+        SecurityDrModule({"password": {"no_log": True}}, vault=False).fail_json(msg="\x1b[2J hid\rden.")
     assert json.loads(capsys.readouterr().out)["msg"] == "\\x1b[2J (hidden)."
 
 

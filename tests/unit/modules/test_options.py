@@ -78,7 +78,8 @@ def test_modules_document_their_options(name: str, monkeypatch: pytest.MonkeyPat
     fragments = yaml.safe_load(module.DOCUMENTATION)["extends_documentation_fragment"]
     documented = documented_options(module.DOCUMENTATION)
     for fragment in fragments:
-        documented = {**documented_options(FRAGMENTS.get(fragment, "{}")), **documented}
+        for option, rules in documented_options(FRAGMENTS.get(fragment, "{}")).items():
+            documented[option] = {**rules, **documented.get(option, {})}
     assert documented == accepted_options(specs[0])
 
 
@@ -92,7 +93,9 @@ class TestRole:
     def options(self, role: Path) -> Spec:
         entries: dict[str, Any] = load(role / "meta" / "argument_specs.yml")["argument_specs"]
         # If a playbook runs the role, all entry points have the same options, except `main`, which only fails.
-        return next(entry["options"] for entry in entries.values() if entry["options"])
+        options = next(entry["options"] for entry in entries.values() if entry["options"])
+        # Several roles read vault_rpo, so none of them may give it a default.
+        return {name: option for name, option in options.items() if name != "vault_rpo"}
 
     def test_options_and_defaults_have_the_same_names(self, role: Path) -> None:
         assert set(load(role / "defaults" / "main.yml")) == set(self.options(role))

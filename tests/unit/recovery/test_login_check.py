@@ -21,11 +21,11 @@ def home(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("method", "options", "named"),
     [
-        ("token", {"token": "hvs.SECRET\n"}, "line break"),
+        ("token", {"token": "hvs.\nSECRET"}, "line break"),
         ("token", {"token_file": "missing"}, "missing"),
         ("token", {"auth_method": "token"}, "no token"),
         ("kubernetes", {"role_id": "dr"}, "no-jwt"),
-        ("jwt", {"role_id": "dr\n", "jwt": "SECRET"}, "role_id"),
+        ("jwt", {"role_id": "d\nr", "jwt": "SECRET"}, "role_id"),
         ("userpass", {"username": "dr\n", "password": "SECRET"}, "username"),
         ("approle", {"role_id": "SECRET", "mount_point": "approle\n"}, "mount_point"),
     ],
