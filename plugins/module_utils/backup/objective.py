@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import json
 import math
 import re
 from collections.abc import Mapping, Sequence
@@ -16,6 +15,7 @@ from typing import Any
 
 from ..base.durations import parse_duration
 from ..base.errors import CustodesError
+from ..base.untrusted import load_object_at
 from ..stores.options import parse_stores
 from .schedule import DAY, HOUR, get_interval, read_rpo
 
@@ -61,9 +61,9 @@ class Deployed:
         """Read snapshot.json followed by the service unit, or the manifest of the CronJob."""
         limit = re.search(r"(?m)^\s*(?:TimeoutStartSec=|activeDeadlineSeconds: )(.+)", text)
         timeout = limit[1].strip() if limit else ""
-        if start := re.search(r"\A\s*(?={)|snapshot\.json: \|\s*(?={)", text):
+        start = re.search(r"\A\s*(?={)|snapshot\.json: \|\s*(?={)", text)
+        if start and (config := load_object_at(text, start.end())):
             with suppress(ValueError, CustodesError):
-                config = json.JSONDecoder().raw_decode(text, start.end())[0]
                 return cls(config, parse_stores(config.get("destinations"), "destinations"), timeout)
         return cls(timeout=timeout)
 
