@@ -213,8 +213,10 @@ options:
         choices: ["aws:kms", AES256, none]
       kms_key_id:
         description:
-          - ID of the KMS key for V(aws:kms) encryption. If not set, S3 uses the AWS managed key instead of the bucket's
-            default key. To use the default key of the bucket, set O(stores[].server_side_encryption=none).
+          - ARN of the KMS key for V(aws:kms) encryption. Use a key in the bucket's account. S3 looks up a key ID or an
+            alias in the account of the credentials.
+          - If not set, S3 uses the AWS managed key of that account instead of the bucket's default key. To use the
+            default key of the bucket, set O(stores[].server_side_encryption=none).
           - Do not use Vault's seal key, because the backups must stay readable if that key is lost.
           - For V(gcs), the resource name of a Cloud KMS key.
         type: str

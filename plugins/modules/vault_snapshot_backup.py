@@ -117,7 +117,7 @@ EXAMPLES = r"""
         bucket: example-vault-snapshots
         prefix: prod
         region: eu-central-1
-        kms_key_id: alias/vault-snapshots
+        kms_key_id: arn:aws:kms:eu-central-1:444455556666:key/0b7e6c52-3f1d-4a89-b6c4-2d9e8f7a1c30
         retention: {max_age_days: 30, min_count: 7, weekly: 8, monthly: 12}
 """
 

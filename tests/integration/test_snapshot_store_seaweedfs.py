@@ -106,6 +106,32 @@ def test_server_rejects_data_corrupted_in_transit(s3: SeaweedFS, bucket: str, pr
     assert versions(s3, bucket) == []
 
 
+@both_sizes
+@pytest.mark.parametrize("checksum", ["auto", "none"])
+def test_slower_of_two_writers_fails(s3: SeaweedFS, bucket: str, data: bytes, checksum: str) -> None:
+    slower, faster = (make_store(s3, bucket, checksum=checksum) for _writer in range(2))
+
+    with pytest.raises(FileError, match="already exists"), slower.writer(NAME) as writer:  # noqa: PT012
+        writer.write(data[::-1])
+        put(faster, data)
+
+    assert content(faster) == data
+    assert len(versions(s3, bucket)) == 1
+    assert not s3.s3().list_multipart_uploads(Bucket=bucket).get("Uploads")
+
+
+@both_sizes
+@pytest.mark.parametrize("checksum", ["auto", "none"])
+def test_retry_recognizes_its_own_object(s3, bucket, proxy, data, checksum) -> None:
+    store = make_store(s3, bucket, endpoint_url=proxy.endpoint, checksum=checksum)
+    proxy.fail("lose_answer", "PutObject" if data is SMALL else "CompleteMultipartUpload", times=1)
+
+    put(store, data)
+
+    assert content(store) == data
+    assert len(versions(s3, bucket)) == 1
+
+
 def test_deleted_snapshot_can_be_restored_from_its_version(s3: SeaweedFS, bucket: str) -> None:
     store = make_store(s3, bucket)
     put(store, SMALL)

@@ -267,6 +267,15 @@ def test_lost_response_does_not_fail_the_upload(
     assert uploads(moto, bucket) == []
 
 
+@pytest.mark.parametrize("data", [SMALL, LARGE], ids=["in one request", "in parts"])
+def test_service_without_conditional_writes_works(moto: Moto, bucket: str, faulty: FaultyS3, data: bytes) -> None:
+    faulty.refusal = lambda _operation, header: (501, "NotImplemented", "No") if header == "if-none-match" else None
+    store = make_store(moto, bucket, endpoint_url=faulty.endpoint)
+
+    assert store.checksum_matches(NAME, put(store, data)) is True
+    assert content(store) == data
+
+
 @pytest.mark.parametrize(
     ("kind", "expected_message"),
     [

@@ -82,7 +82,8 @@ class AzureStore(SdkStore):
             read_timeout=self.timeout,
         )
         # By default, the first retry waits for 15 seconds.
-        retries = ExponentialRetry(initial_backoff=0, increment_base=2, retry_total=self.retries, random_jitter_range=0)
+        limits: dict[str, Any] = {f"retry_{kind}": self.retries for kind in ("total", "connect", "read", "status")}
+        retries = ExponentialRetry(initial_backoff=0, increment_base=2, random_jitter_range=0, **limits)
         return ContainerClient(
             options["endpoint_url"],
             options["container"],
@@ -137,7 +138,9 @@ class AzureStore(SdkStore):
 
     def is_protected(self) -> bool:
         properties = self._container.get_container_properties()
-        return bool(properties.has_immutability_policy or properties.immutable_storage_with_versioning_enabled)
+        # With version-level immutability, the policy is only a default, which a client can remove unless it is locked.
+        has_policy = properties.has_immutability_policy and not properties.immutable_storage_with_versioning_enabled
+        return bool(has_policy or properties.has_legal_hold)
 
     def get_status(self, error: BaseException) -> Optional[int]:
         status = getattr(error, "status_code", None)

@@ -14,6 +14,7 @@ from datetime import datetime, timedelta
 from typing import Any, Protocol
 
 from ..base.errors import StoreError
+from ..base.times import parse_retry_after
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import SUFFIX, is_snapshot_name, taken_at
 
@@ -200,6 +201,11 @@ def make_exists_error(location: object) -> StoreError:
 def make_import_error(kind: str, packages: str, error: ImportError) -> StoreError:
     """Return the error for a missing optional package."""
     return StoreError(f"A store with {kind} needs a Python package: {error}. Install it: pip install {packages}")
+
+
+def get_retry_delay(headers: Mapping[str, str], attempts: int) -> float:
+    """Return the seconds to wait after a service has asked for a later try."""
+    return float(min(max(1, parse_retry_after(headers.get("Retry-After", "")) or 2**attempts), 90))
 
 
 def describe_object(name: str, size: int, has_manifest: bool, has_test: bool = False) -> StoredSnapshot:

@@ -6,9 +6,9 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, Optional
 from urllib.parse import quote
 
@@ -23,17 +23,48 @@ SCOPES = ["https://www.googleapis.com/auth/devstorage.full_control"]
 
 
 class _Upload:
-    """Passes data to the SDK's writer, and computes the CRC32C that the service must report."""
+    """A resumable upload. The SDK's writer cannot continue after the service has stored only a part of a chunk."""
 
-    def __init__(self, file: Any, failures: list[Exception]) -> None:
+    def __init__(self, put: Callable[..., Any], get_retry: Callable[[], Any], part_size: int) -> None:
         import google_crc32c  # noqa: PLC0415 - optional
 
-        self._file, self._failures, self.checksum = file, failures, google_crc32c.Checksum()
+        self._put, self._get_retry, self._part_size = put, get_retry, part_size
+        self._checksum, self._buffer, self._offset = google_crc32c.Checksum(), bytearray(), 0
 
     def write(self, data: bytes) -> None:
-        self._failures.clear()
-        self.checksum.update(data)
-        self._file.write(data)
+        self._checksum.update(data)
+        self._buffer += data
+        while len(self._buffer) > self._part_size:
+            self._get_retry()(self._send)()
+
+    def finish(self) -> str:
+        """Complete the object, and return the CRC32C that the service must report."""
+        checksum = base64.b64encode(self._checksum.digest()).decode()
+        while not self._get_retry()(self._send)(checksum):
+            pass
+        return checksum
+
+    def _send(self, checksum: str = "") -> bool:
+        """Send a chunk, which is the last one if it has a checksum. Return whether the object is complete."""
+        from google.api_core import exceptions  # noqa: PLC0415
+
+        chunk, start = bytes(memoryview(self._buffer)[: self._part_size]), self._offset
+        end = start + len(chunk)
+        headers = {"Content-Range": f"bytes {f'{start}-{end - 1}' if chunk else '*'}/{end if checksum else '*'}"}
+        if checksum:
+            headers["X-Goog-Hash"] = f"crc32c={checksum}"
+        response = self._put(data=chunk, headers=headers)
+        if checksum and response.status_code in (200, 201):
+            return True
+        if response.status_code != 308:
+            explain: Any = exceptions.from_http_response
+            raise explain(response)
+        stored = int(response.headers.get("Range", "").partition("-")[2] or -1) + 1
+        if not start < stored <= end:
+            raise ConnectionError(f"the service has acknowledged {stored} of {end} bytes")
+        del self._buffer[: stored - start]
+        self._offset = stored
+        return False
 
 
 class GcsStore(SdkStore):
@@ -55,43 +86,50 @@ class GcsStore(SdkStore):
             raise make_import_error("the type gcs", "google-cloud-storage", error) from error
 
     @cached_property
-    def _bucket(self) -> Any:
+    def _session(self) -> Any:
         # Finding the default credentials can send a request, so this is not part of the constructor.
         import google.auth  # noqa: PLC0415
         import requests  # noqa: PLC0415
         from google.auth.transport.requests import AuthorizedSession, Request  # noqa: PLC0415
-        from google.cloud.storage import Client  # noqa: PLC0415
         from google.oauth2 import credentials, service_account  # noqa: PLC0415
 
         login: Any
+        arguments: dict[str, Any] = {}
         if key := self.options.get("service_account_key"):
             try:
                 login = service_account.Credentials.from_service_account_info(load_json(key, dict), scopes=SCOPES)
             except ValueError:
                 raise StoreError(f"The service_account_key of {self.label} is not the JSON of a key file.") from None
         elif token := self.options.get("access_token"):
-            login = credentials.Credentials(token)
+            # An attempt to refresh a fixed token would hide the response of the service.
+            login, arguments = credentials.Credentials(token), {"max_refresh_attempts": 0}
         else:
             login = google.auth.default(scopes=SCOPES)[0]
         request = Request(configure_session(requests.Session(), self.options))
-        session = configure_session(AuthorizedSession(login, auth_request=request), self.options)
+        return configure_session(AuthorizedSession(login, auth_request=request, **arguments), self.options)
+
+    @cached_property
+    def _bucket(self) -> Any:
+        from google.cloud.storage import Client  # noqa: PLC0415
+
         # An explicit endpoint also disables STORAGE_EMULATOR_HOST.
         endpoint = {"api_endpoint": self.options.get("endpoint_url", ENDPOINT).rstrip("/")}
-        return Client("", login, _http=session, client_options=endpoint).bucket(self.options["bucket"])
+        client = Client("", self._session.credentials, _http=self._session, client_options=endpoint)
+        return client.bucket(self.options["bucket"])
 
-    def _get_limits(self, failures: Optional[list[Exception]] = None) -> dict[str, Any]:
+    def _get_limits(self) -> dict[str, Any]:
         """Return the timeout and the retries of one call. The SDK itself can limit only the time of the retries."""
         from google.api_core.retry import Retry  # noqa: PLC0415
         from google.auth.exceptions import TransportError  # noqa: PLC0415
         from urllib3.exceptions import HTTPError  # noqa: PLC0415
 
         network_errors = (OSError, HTTPError, TransportError)
-        counted = [] if failures is None else failures
+        counted: list[Exception] = []
 
         def should_retry(error: Exception) -> bool:
             status = self.get_status(error)
             counted.append(error)
-            is_transient = status in (408, 429, 500, 502, 503, 504) if status else isinstance(error, network_errors)
+            is_transient = status in (408, 500, 502, 503, 504) if status else isinstance(error, network_errors)
             return is_transient and len(counted) <= self.retries
 
         return {"timeout": self.timeout, "retry": Retry(should_retry, initial=0.5, maximum=8, timeout=None)}
@@ -103,23 +141,17 @@ class GcsStore(SdkStore):
             blob.storage_class = self.options["storage_class"]
         if retention := self.get_retention(key):
             blob.retention.mode, blob.retention.retain_until_time = retention
-        failures: list[Exception] = []
         arguments = {} if is_manifest else {"if_generation_match": 0}
         content_type = "application/json" if is_manifest else "application/octet-stream"
-        # Not through base/: this opens an object in the bucket.
-        file = blob.open("wb", self.part_size, content_type=content_type, **arguments, **self._get_limits(failures))
+        url = blob.create_resumable_upload_session(content_type, checksum=None, **arguments, **self._get_limits())
+        put = partial(self._session.put, url, timeout=self.timeout)
         try:
-            yield (upload := _Upload(file, failures))
-            file.close()
-            # The SDK also returns if the service has acknowledged only a part of the last chunk.
-            self._load(key)
+            yield (upload := _Upload(put, lambda: self._get_limits()["retry"], self.part_size))
+            self._checksums[key] = upload.finish()
         except BaseException:
-            # Otherwise, the garbage collector would close the writer, which completes the object.
             with suppress(Exception):
-                file.terminate()
-            file._buffer.close()  # noqa: SLF001 - terminate() skips this if its request fails
+                self._session.delete(url, timeout=self.timeout)
             raise
-        self._checksums[key] = base64.b64encode(upload.checksum.digest()).decode()
 
     def _load(self, key: str) -> Any:
         blob = self._bucket.blob(key)
@@ -160,7 +192,11 @@ class GcsStore(SdkStore):
 
     def is_protected(self) -> bool:
         self._bucket.reload(**self._get_limits())
-        return bool(self._bucket.retention_period or self._bucket.versioning_enabled)
+        # Versioning does not count, because the permission to delete an object also deletes its versions.
+        if self._bucket.retention_period and not self._bucket.retention_policy_locked:
+            with suppress(Exception):
+                return not self._bucket.test_iam_permissions(["storage.buckets.update"], **self._get_limits())
+        return bool(self._bucket.retention_period and self._bucket.retention_policy_locked)
 
     def get_status(self, error: BaseException) -> Optional[int]:
         status = getattr(getattr(error, "response", None), "status_code", None) or getattr(error, "code", None)

@@ -5,9 +5,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from datetime import datetime, timedelta, timezone
+from functools import partial
 from io import BytesIO
 from typing import Any
 from urllib.parse import quote, urlencode
@@ -26,6 +28,7 @@ Response = Mapping[str, Any]
 
 _CHUNK = 1024 * 1024
 _ROUNDING = timedelta(seconds=1)
+_KEY_ADVICE = "Set kms_key_id to the ARN of a key in the bucket's account, other than Vault's seal key."
 
 
 class ArchivedManifestError(S3RefusedError, ManifestError):
@@ -73,7 +76,8 @@ class S3Store(ObjectStore):
             # The manifest is small and often read, so it uses the standard storage class. It gets the same object lock
             # as the snapshot, because a snapshot without a manifest counts as not verified.
             yield (body := BytesIO())
-            put_object(self._bucket, key, f"write {name}", body, {"ContentType": "application/json", **attributes})
+            attributes["ContentType"] = "application/json"
+            put_object(self._bucket, key, f"write {name}", body, attributes, replace=True)
             return
         attributes["ContentType"] = "application/gzip"
         if self.options.get("storage_class"):
@@ -162,11 +166,15 @@ class S3Store(ObjectStore):
     def check_protection(self, name: str) -> list[str]:
         """See `Store`. Some services accept the headers for encryption and object lock, and then ignore them."""
         requested = self._requested.get(name, {})
-        if not {"ServerSideEncryption", "ObjectLockMode", "StorageClass"} & set(requested):
-            return []
         subject, options = f"{self.label}/{name}", self.options
-        head = self._bucket.send("head_object", f"check the protection of {name}", Key=self._key(name))
-        missing, warnings = list(_compare_encryption(requested, head)), []
+        read_head = partial(self._bucket.send, "head_object", f"check the protection of {name}", Key=self._key(name))
+        if not {"ServerSideEncryption", "ObjectLockMode", "StorageClass"} & set(requested):
+            # The default encryption of the bucket can select a key too.
+            with suppress(StoreError):
+                return _check_key_account(subject, read_head(), read_head)
+            return []
+        head = read_head()
+        missing, warnings = list(_compare_encryption(requested, head)), _check_key_account(subject, head, read_head)
         if "ObjectLockMode" in requested:
             try:
                 missing += _compare_lock(requested, self._read_lock(name, head))
@@ -278,6 +286,21 @@ def _compare_encryption(requested: Mapping[str, Any], head: Mapping[str, Any]) -
         yield f"kms_key_id is {key}, but the service reports {reported_key}"
 
 
+def _check_key_account(subject: str, head: Response, read_head: Callable[..., Response]) -> list[str]:
+    """Return a warning if the KMS key of an object belongs to another account than its bucket."""
+    if key := re.fullmatch(r"arn:[\w-]+:kms:[\w-]+:(\d{12}):key/[\w-]+", head.get("SSEKMSKeyId", "")):
+        try:
+            # The same request has just succeeded without this header, which other services than AWS ignore.
+            read_head(ExpectedBucketOwner=key[1])
+        except StoreError as error:
+            if isinstance(error, S3Error) and error.status == 403:
+                return [
+                    f"{subject} is encrypted with {key[0]}, but the bucket belongs to another account. If the account "
+                    f"{key[1]} is lost, the copy is unreadable. {_KEY_ADVICE}"
+                ]
+    return []
+
+
 def _compare_lock(requested: Mapping[str, Any], lock: Mapping[str, Any]) -> Iterator[str]:
     wanted, until = requested["ObjectLockRetainUntilDate"], lock.get("RetainUntilDate")
     if lock.get("Mode") not in (requested["ObjectLockMode"], "COMPLIANCE"):
@@ -300,12 +323,28 @@ def _check_object_lock(response: Response, options: Mapping[str, Any]) -> Iterat
     )
 
 
-def _check_encryption(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
-    if not response.get("ServerSideEncryptionConfiguration", {}).get("Rules"):
+def _check_encryption(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
+    rules = response.get("ServerSideEncryptionConfiguration", {}).get("Rules")
+    if not rules:
         yield (
             "default encryption is not enabled, so objects are encrypted only if the upload requests it. Enable it, "
             "preferably with a KMS key."
         )
+        return
+    encryption, key = options.get("server_side_encryption") or "aws:kms", options.get("kms_key_id") or ""
+    # These values are the choice of a user who has no KMS key for the bucket.
+    if encryption == "AES256" or (encryption == "none" and options.get("endpoint_url")):
+        return
+    default = rules[0].get("ApplyServerSideEncryptionByDefault", {})
+    default_key = default.get("KMSMasterKeyID")
+    if not default.get("SSEAlgorithm", "").startswith("aws:kms"):
+        yield "default encryption uses no KMS key. Set one, or set server_side_encryption to AES256."
+    elif encryption != "none" and default_key and not key.startswith("arn:"):
+        if key not in (default_key, default_key.rpartition("/")[2]):
+            yield (
+                f"the backup uses the key {key or 'aws/s3'} in the account of its credentials, not the bucket's "
+                f"default key {quote_safely(options, default_key)}. {_KEY_ADVICE}"
+            )
 
 
 def _check_public_access(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001

@@ -18,10 +18,11 @@ from ..base.command_output import hide_in_output
 from ..base.errors import InvalidResponseError, ManifestError, S3Error, S3RefusedError, StoreError
 from ..base.redaction import Redactor
 from ..base.text import escape_line
-from ..base.times import parse_datetime, parse_retry_after
+from ..base.times import parse_datetime
 from ..base.untrusted import DataError, estimate_memory, join_chunks, limit_chunks
 from ..net.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
 from ..net.tls import explain_certificate_error, find_system_trust_store, prepare_ca_file
+from .base import get_retry_delay
 from .options import RETRIES, TIMEOUT
 
 CONNECT_TIMEOUT = 5
@@ -271,10 +272,11 @@ def _get_session_variables(options: Mapping[str, Any]) -> dict[str, tuple[None, 
 
 
 def _get_rate_limit_delay(retries: int, response: Any, attempts: int, **_event: Any) -> float | None:
-    """Return the seconds until the retry after HTTP 429. botocore retries only the error codes that AWS uses."""
-    if response is None or response[0].status_code != 429 or attempts > retries:
+    """Return the seconds until the retry after HTTP 429 or a conflict of two writes. botocore retries neither."""
+    if response is None or attempts > retries:
         return None
-    return float(min(max(1, parse_retry_after(response[0].headers.get("Retry-After", "")) or 2**attempts), 90))
+    is_conflict = response[1].get("Error", {}).get("Code") == "ConditionalRequestConflict"
+    return get_retry_delay(response[0].headers, attempts) if is_conflict or response[0].status_code == 429 else None
 
 
 def timestamp(value: Any) -> datetime:

@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 
 from ..base.errors import S3Error, StoreError
 from ..net.deadline import start_in_thread
+from .base import make_exists_error
 from .s3_client import Bucket
 
 PART = 8 * 2**20
@@ -25,6 +26,7 @@ PART = 8 * 2**20
 
 _MAX_PARTS = 10_000
 _PARALLEL_UPLOADS = 2
+_START_BYTES = 2**16
 
 _CHECKSUM_FIELDS = {"sha256": "ChecksumSHA256", "crc32": "ChecksumCRC32", "md5": "ContentMD5", "none": ""}
 """Request field of each checksum algorithm, in order of preference."""
@@ -50,12 +52,14 @@ class UploadedObject:
         algorithm: ``sha256``, ``crc32``, ``md5`` or ``none``.
         digest: Checksum of the object, or for a multipart upload the checksum of the parts' checksums.
         single_part: True if the object was sent in a single request.
+        start: The first bytes.
     """
 
     size: int
     algorithm: str
     digest: bytes
     single_part: bool
+    start: bytes
 
 
 @dataclass(frozen=True)
@@ -90,6 +94,7 @@ class Upload:
         self._part = BytesIO()
         self._number = 1
         self._size = 0
+        self._first_bytes = b""
         self._id: str | None = None
         self._algorithm = "none"
         self._in_flight: deque[Future[_Part]] = deque()
@@ -120,11 +125,11 @@ class Upload:
         self._send_part()
         self._wait_for_parts(0)
         digest = _hash(self._algorithm, b"".join(part.digest for part in self._sent))
-        written = UploadedObject(self._size, self._algorithm, digest, single_part=False)
+        written = UploadedObject(self._size, self._algorithm, digest, single_part=False, start=self._first_bytes)
         try:
             self._complete(self._algorithm, written)
         except S3Error as error:
-            if self._algorithm in ("md5", "none") or not (_may_reject_checksum(error) or _may_crash(error)):
+            if self._algorithm in ("md5", "none") or not (_may_reject_header(error) or _may_crash(error)):
                 raise
             # The service accepted each part's checksum, but rejects the list of checksums. Retry without the list.
             self._complete("none", written)
@@ -145,9 +150,11 @@ class Upload:
 
     def _complete(self, algorithm: str, written: UploadedObject) -> None:
         try:
-            self._bucket.send(
+            _create(
+                self._bucket,
                 "complete_multipart_upload",
                 self._action,
+                written,
                 Key=self._key,
                 UploadId=self._id,
                 MultipartUpload={"Parts": [part.to_api_fields(algorithm) for part in self._sent]},
@@ -174,6 +181,7 @@ class Upload:
 
     def _send_part(self) -> None:
         if self._id is None:
+            self._first_bytes = self._part.getvalue()[:_START_BYTES]
             self._sent.append(_negotiate(self._bucket, self._start, self._attributes))
         else:
             self._wait_for_parts(_PARALLEL_UPLOADS - 1)
@@ -205,17 +213,48 @@ class Upload:
         return str(response[field])
 
 
-def put_object(bucket: Bucket, key: str, action: str, body: BytesIO, attributes: Mapping[str, Any]) -> UploadedObject:
+def put_object(
+    bucket: Bucket, key: str, action: str, body: BytesIO, attributes: Mapping[str, Any], *, replace: bool = False
+) -> UploadedObject:
     """Send an object in a single request. Raise StoreError if that fails."""
 
     def send(algorithm: str) -> UploadedObject:
         digest = _compute_digest(algorithm, body)
         fields = {**_get_algorithm_field(algorithm), **_get_checksum_field(algorithm, digest)}
-        size = body.getbuffer().nbytes
-        bucket.send("put_object", action, Key=key, Body=body, **fields, **attributes)
-        return UploadedObject(size, algorithm, digest, single_part=True)
+        data = body.getvalue()
+        written = UploadedObject(len(data), algorithm, digest, single_part=True, start=data[:_START_BYTES])
+        if replace:
+            bucket.send("put_object", action, Key=key, Body=body, **fields, **attributes)
+        else:
+            _create(bucket, "put_object", action, written, Key=key, Body=body, **fields, **attributes)
+        return written
 
     return _negotiate(bucket, send, attributes)
+
+
+def _create(bucket: Bucket, operation: str, action: str, written: UploadedObject, **request: Any) -> None:
+    """Send the request that creates an object. Raise StoreError if another writer has created it first."""
+    try:
+        bucket.send(operation, action, IfNoneMatch="*", **request)
+    except S3Error as error:
+        if error.status == 412:
+            # If the response to the first try was lost, the retry finds this upload's own object.
+            if not _is_own(bucket, request["Key"], action, written):
+                raise make_exists_error(f"s3://{bucket.name}/{request['Key']}") from None
+        elif _may_reject_header(error):
+            if "Body" in request:
+                request["Body"].seek(0)
+            bucket.send(operation, action, **request)
+        else:
+            raise
+
+
+def _is_own(bucket: Bucket, key: str, action: str, written: UploadedObject) -> bool:
+    if (matches := is_stored(bucket, key, action, written)) is not None:
+        return matches
+    # Without a checksum, the caller reads the rest back.
+    with contextlib.closing(bucket.send("get_object", action, Key=key)["Body"]) as body:
+        return next(bucket.chunks(body, key, action, _START_BYTES), b"") == written.start
 
 
 def _negotiate(bucket: Bucket, send: Callable[[str], _Result], attributes: Mapping[str, Any]) -> _Result:
@@ -235,7 +274,7 @@ def _negotiate(bucket: Bucket, send: Callable[[str], _Result], attributes: Mappi
             if _may_crash(error):
                 advice = "If the service fails only for requests with a checksum, set checksum: none for this store."
                 raise S3Error(f"{error} {advice}", error.code, error.status) from error
-            if not _may_reject_checksum(error):
+            if not _may_reject_header(error):
                 raise
             errors[algorithm] = error
     first, last = errors["sha256"], errors["none"]
@@ -245,8 +284,8 @@ def _negotiate(bucket: Bucket, send: Callable[[str], _Result], attributes: Mappi
     raise S3Error(f"{last} The request failed with every checksum, and without one.{detail}", last.code, last.status)
 
 
-def _may_reject_checksum(error: S3Error) -> bool:
-    """Return True if another checksum could succeed. Services have no common error code for an unknown header."""
+def _may_reject_header(error: S3Error) -> bool:
+    """Return True if the service may not know a header of the request. There is no common error code for that."""
     return error.status in (400, 501) and not error.recognized and error.code not in _TRANSFER_ERRORS
 
 
@@ -264,7 +303,7 @@ def is_stored(bucket: Bucket, key: str, action: str, written: UploadedObject) ->
         if error.status == 404:
             return False
         # A caching proxy that turns HEAD into GET invalidates the signature. A download still works.
-        if error.status == 403 or (mode and (_may_reject_checksum(error) or _may_crash(error))):
+        if error.status == 403 or (mode and (_may_reject_header(error) or _may_crash(error))):
             return None
         raise
     if "ContentLength" not in head:

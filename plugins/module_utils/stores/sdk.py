@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+import time
 from abc import abstractmethod
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -17,7 +18,7 @@ from ..base.errors import CustodesError, InvalidResponseError, RefusedError, Sto
 from ..base.redaction import Redactor
 from ..net.deadline import finish_in_time
 from ..net.tls import find_system_trust_store, prepare_ca_file
-from .base import StoredSnapshot, describe_object
+from .base import StoredSnapshot, describe_object, get_retry_delay
 from .filesystem import MAX_ENTRIES
 from .objects import LOCK_PREFIX, ObjectStore
 from .options import RETRIES
@@ -56,7 +57,7 @@ class SdkStore(ObjectStore):
 
     @abstractmethod
     def is_protected(self) -> bool:
-        """Return whether the bucket or the container keeps an object that a client deletes."""
+        """Return whether the bucket or the container has a protection that the credentials cannot remove."""
 
     @abstractmethod
     def get_status(self, error: BaseException) -> Optional[int]:
@@ -76,7 +77,9 @@ class SdkStore(ObjectStore):
                 r"(\?|\bsig=)[^\s'\"]+", "", Redactor(dict(self.options)).text(str(error) or type(error).__name__)
             )
             cause = f"HTTP {status}: " if status else ""
-            advice = " Check the credentials and their permissions." if status in (401, 403) else ""
+            advice = (
+                " Check that the credentials have not expired, and their permissions." if status in (401, 403) else ""
+            )
             if not status and "ConnectionPool(" in text:
                 advice = " The connection failed. Check the network, and the options endpoint_url, ca_cert and proxies."
             kind = RefusedError if status in (401, 403) else StoreError
@@ -146,15 +149,32 @@ class SdkStore(ObjectStore):
     def warnings(self) -> list[str]:
         try:
             with self.explain("read the settings"):
-                if self.get_retention() or self.is_protected():
+                # The permission to set an unlocked retention usually includes its removal.
+                if self.options.get("object_lock_mode") == "COMPLIANCE" or self.is_protected():
                     return []
         except RefusedError:
             return [f"The credentials cannot read the settings of {self.label}. Check its retention policy yourself."]
-        return [f"{self.label} reports no protection against deletion. Set object_lock_mode, or a retention policy."]
+        return [
+            f"{self.label} reports no protection against deletion that holds against the backup's own credentials. "
+            "Set object_lock_mode to COMPLIANCE, or set a locked retention policy."
+        ]
 
 
 def configure_session(session: Any, options: Mapping[str, Any]) -> Any:
-    """Return a `requests` session with the store's TLS and proxy options. The environment does not override them."""
+    """Return a `requests` session with the store's TLS and proxy options. The environment does not override them.
+
+    The session retries HTTP 429, because Azure's SDK does not, and Google's ignores Retry-After.
+    """
+
+    def send_with_retries(request: Any, **arguments: Any) -> Any:
+        for attempt in range(options.get("retries", RETRIES)):
+            if (response := send(request, **arguments)).status_code != 429:
+                return response
+            response.close()
+            time.sleep(get_retry_delay(response.headers, attempt + 1))
+        return send(request, **arguments)
+
+    send, session.send = session.send, send_with_retries
     session.trust_env, session.max_redirects = False, 0
     session.verify = prepare_ca_file(options.get("ca_cert")) or find_system_trust_store()
     session.proxies = dict(options.get("proxies") or {})

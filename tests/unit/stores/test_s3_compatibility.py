@@ -21,6 +21,7 @@ from unit.stores.test_s3_store import NAME, NOW, OPTIONS, client, expect_no_obje
 
 __all__ = ["client", "stub"]
 
+KEY = "arn:aws:kms:eu-central-1:111122223333:key/1234"
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 2, "server_side_encryption": "none"}
 LOCKED = {"ObjectLockMode": "COMPLIANCE", "ObjectLockRetainUntilDate": NOW + timedelta(days=2)}
 
@@ -40,7 +41,7 @@ def make_written_store(client: Any, stub: Stubber, **options: Any) -> S3Store:
 @pytest.mark.parametrize(("refusals", "algorithm"), [(0, "sha256"), (1, "crc32"), (2, "md5"), (3, "none")])
 def test_uses_the_first_accepted_checksum(client: Any, stub: Stubber, refusals: int, algorithm: str) -> None:
     expect_no_object(stub)
-    for _unused in range(refusals):
+    for _unused in range(2 * refusals):  # With and without If-None-Match.
         stub.add_client_error("put_object", "NotImplemented", http_status_code=501)
     stub.add_response("put_object", {})
     store = put(make_store(client))
@@ -53,7 +54,7 @@ def test_uses_the_first_accepted_checksum(client: Any, stub: Stubber, refusals: 
 
 def test_unrecognized_refusal_names_the_requested_protection(client: Any, stub: Stubber) -> None:
     expect_no_object(stub)
-    for _algorithm in range(4):
+    for _request in range(8):
         stub.add_client_error("put_object", "InvalidRequest", http_status_code=400)
     with pytest.raises(FileError, match=r"The request also set ObjectLockMode=COMPLIANCE\.$"):
         put(make_store(client, **LOCK))
@@ -62,7 +63,8 @@ def test_unrecognized_refusal_names_the_requested_protection(client: Any, stub: 
 @pytest.mark.parametrize(("code", "option"), [("BadDigest", "auto"), ("ExpiredToken", "auto"), ("Other", "sha256")])
 def test_does_not_weaken_the_checksum(client: Any, stub: Stubber, code: str, option: str) -> None:
     expect_no_object(stub)
-    stub.add_client_error("put_object", code, http_status_code=400)
+    for _request in range(2 if code == "Other" else 1):
+        stub.add_client_error("put_object", code, http_status_code=400)
     with pytest.raises(FileError, match=code):
         put(make_store(client, checksum=option))
 
@@ -81,10 +83,11 @@ def test_completes_without_checksums_if_necessary(client, stub, monkeypatch, cod
     stub.add_response("create_multipart_upload", {"UploadId": "id"})
     for tag in "ab":
         stub.add_response("upload_part", {"ETag": tag})
-    stub.add_client_error("complete_multipart_upload", code, http_status_code=status)
+    for _request in range(2 if status == 400 else 1):
+        stub.add_client_error("complete_multipart_upload", code, http_status_code=status)
     parts = {"Parts": [{"PartNumber": 1, "ETag": "a"}, {"PartNumber": 2, "ETag": "b"}]}
     request = {"Bucket": "backups", "Key": f"eu/{NAME}", "UploadId": "id", "MultipartUpload": parts}
-    stub.add_response("complete_multipart_upload", {}, request)
+    stub.add_response("complete_multipart_upload", {}, {**request, "IfNoneMatch": "*"})
     put(make_store(client))
 
 
@@ -134,6 +137,46 @@ def test_missing_default_encryption_and_storage_class_are_warnings(client: Any, 
     store = make_written_store(client, stub, storage_class="GLACIER_IR")
     stub.add_response("head_object", {})
     assert len(store.check_protection(NAME)) == 2
+
+
+@pytest.mark.parametrize(("status", "count"), [(200, 0), (403, 1), (500, 0)])
+@pytest.mark.parametrize("options", [{}, {"kms_key_id": "alias/a"}, {"server_side_encryption": "none"}])
+def test_a_key_of_another_account_is_only_a_warning(client, stub, options, status, count) -> None:
+    store = make_written_store(client, stub, **options, on_missing_protection="fail")
+    stub.add_response("head_object", {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": KEY})
+    request = {"Bucket": "backups", "Key": f"eu/{NAME}", "ExpectedBucketOwner": "111122223333"}
+    if status == 200:
+        stub.add_response("head_object", {}, request)
+    else:
+        stub.add_client_error("head_object", str(status), http_status_code=status, expected_params=request)
+    assert [KEY in warning for warning in store.check_protection(NAME)] == [True] * count
+
+
+@pytest.mark.parametrize(
+    ("default_key", "options", "warns"),
+    [
+        (None, {}, True),
+        (None, {"server_side_encryption": "none"}, True),
+        (None, {"server_side_encryption": "none", "endpoint_url": "https://s3.example"}, False),
+        (KEY, {}, True),
+        (KEY, {"kms_key_id": "alias/a"}, True),
+        (KEY, {"kms_key_id": "1234"}, False),
+        (KEY, {"server_side_encryption": "none"}, False),
+        # These are the choices of protect_vault.
+        (None, {"server_side_encryption": "AES256"}, False),
+        (KEY, {"server_side_encryption": "AES256"}, False),
+        (KEY, {"kms_key_id": KEY}, False),
+        ("alias/a", {"kms_key_id": "alias/a"}, False),
+    ],
+)
+def test_default_encryption_is_compared_with_the_options(client, stub, default_key, options, warns) -> None:
+    default = {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": default_key} if default_key else {"SSEAlgorithm": "AES256"}
+    rules = {"Rules": [{"ApplyServerSideEncryptionByDefault": default}]}
+    for operation in ("head_bucket", "get_bucket_versioning", "get_object_lock_configuration"):
+        stub.add_response(operation, {})
+    stub.add_response("get_bucket_encryption", {"ServerSideEncryptionConfiguration": rules})
+    stub.add_response("get_public_access_block", {})
+    assert any("default" in warning for warning in make_store(client, **options).warnings()) is warns
 
 
 def test_distinguishes_a_missing_lock_from_an_unreadable_lock(client: Any, stub: Stubber) -> None:
