@@ -77,7 +77,7 @@ EXAMPLES = r"""
   custodes.security_dr.vault_secrets_restore:
     url: https://vault.example.com:8200
     stores: [{type: s3, bucket: example-vault-snapshots, prefix: prod}]
-    seal_options: {region: eu-central-1, kms_key_id: alias/vault}
+    seal_options: {region: eu-central-1, kms_key_id: "arn:aws:kms:eu-central-1:111122223333:key/KEY_ID"}
     restored_role_id: custodes-restored
     restored_secret_id: "{{ vaulted_restored_secret_id }}"
     directory: /root/incident-42

@@ -294,10 +294,8 @@ def _check_key_account(subject: str, head: Response, read_head: Callable[..., Re
             read_head(ExpectedBucketOwner=key[1])
         except StoreError as error:
             if isinstance(error, S3Error) and error.status == 403:
-                return [
-                    f"{subject} is encrypted with {key[0]}, but the bucket belongs to another account. If the account "
-                    f"{key[1]} is lost, the copy is unreadable. {_KEY_ADVICE}"
-                ]
+                problem = f"{subject} is encrypted with {key[0]}, but the bucket belongs to another account."
+                return [f"{problem} If the account {key[1]} is lost, the copy is unreadable. {_KEY_ADVICE}"]
     return []
 
 
@@ -336,15 +334,15 @@ def _check_encryption(response: Response, options: Mapping[str, Any]) -> Iterato
     if encryption == "AES256" or (encryption == "none" and options.get("endpoint_url")):
         return
     default = rules[0].get("ApplyServerSideEncryptionByDefault", {})
-    default_key = default.get("KMSMasterKeyID")
+    default_key = default.get("KMSMasterKeyID") or ""
+    default_names = (default_key, default_key.rpartition("/")[2])
     if not default.get("SSEAlgorithm", "").startswith("aws:kms"):
         yield "default encryption uses no KMS key. Set one, or set server_side_encryption to AES256."
-    elif encryption != "none" and default_key and not key.startswith("arn:"):
-        if key not in (default_key, default_key.rpartition("/")[2]):
-            yield (
-                f"the backup uses the key {key or 'aws/s3'} in the account of its credentials, not the bucket's "
-                f"default key {quote_safely(options, default_key)}. {_KEY_ADVICE}"
-            )
+    elif encryption != "none" and default_key and not key.startswith("arn:") and key not in default_names:
+        yield (
+            f"the backup uses the key {key or 'aws/s3'} in the account of its credentials, not the bucket's default "
+            f"key {quote_safely(options, default_key)}. {_KEY_ADVICE}"
+        )
 
 
 def _check_public_access(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001

@@ -154,10 +154,8 @@ class SdkStore(ObjectStore):
                     return []
         except RefusedError:
             return [f"The credentials cannot read the settings of {self.label}. Check its retention policy yourself."]
-        return [
-            f"{self.label} reports no protection against deletion that holds against the backup's own credentials. "
-            "Set object_lock_mode to COMPLIANCE, or set a locked retention policy."
-        ]
+        problem = f"{self.label} reports no protection against deletion with the backup's own credentials."
+        return [f"{problem} Set object_lock_mode to COMPLIANCE, or set a locked retention policy."]
 
 
 def configure_session(session: Any, options: Mapping[str, Any]) -> Any:
