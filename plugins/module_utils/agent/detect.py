@@ -91,9 +91,7 @@ class Detect:
             config = _read_config(options.config, environ, None if options.run or options.check_config else problems)
         try:
             if options.check_config:
-                _load_settings(config)
-                out.write(f"{options.config} is valid.\n")
-                return OK
+                return _check_config(_load_settings(config), options.config, out)
             if os.geteuid() != 0:
                 raise ConfigError("Run this command as root. Other users see only their own processes and files.")
             if options.rebaseline:
@@ -142,6 +140,16 @@ def _load_settings(config: Mapping[str, Any]) -> Settings:
     from ..detection.settings import Settings  # noqa: PLC0415 - each command imports only its own dependencies
 
     return Settings.from_config(config, time.time(), VERSION)
+
+
+def _check_config(settings: Settings, path: str, out: TextIO) -> int:
+    from ..notify.receivers import WARNINGS  # noqa: PLC0415 - as above
+
+    out.write(f"{path} is valid.\n")
+    for destination in settings.delivery.destinations:
+        if destination.type in WARNINGS:
+            out.write(f"Warning: {destination.name}: {WARNINGS[destination.type]}\n")
+    return OK
 
 
 def _load_last_report(config: Mapping[str, Any]) -> tuple[dict[str, Any], int]:

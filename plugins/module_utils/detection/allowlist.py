@@ -14,6 +14,7 @@ from typing import Any
 from ..base import settings
 from ..base.errors import ConfigError
 from .findings import Finding, create_finding
+from .scanners.signs import get_program
 
 ENTRY: Mapping[str, tuple[settings.Kind, Any]] = {"rule": (str, ...), "subject": (str, "*")}
 """Fields of an entry in the general allowlist: globs for a finding's rule and subject."""
@@ -83,7 +84,16 @@ def apply(findings: Iterable[Finding], entries: Sequence[Mapping[str, Any]]) -> 
         finding
         for finding in findings
         if not any(
-            fnmatch.fnmatchcase(finding.rule, entry["rule"]) and fnmatch.fnmatchcase(finding.subject, entry["subject"])
+            fnmatch.fnmatchcase(finding.rule, entry["rule"]) and fnmatch.fnmatchcase(subject, entry["subject"])
             for entry in entries
+            for subject in _list_subjects(finding)
         )
     ]
+
+
+def _list_subjects(finding: Finding) -> set[str]:
+    """Return the subject, and the program's name before an update. In /tmp, any user could imitate such an update."""
+    is_installed = finding.subject.startswith(("/usr/", "/bin/", "/sbin/", "/lib", "/opt/"))
+    # The subject of a hijack is a text from the environment, not a path from the kernel.
+    is_program = finding.rule.startswith("process.") and finding.rule != "process.library_hijack"
+    return {finding.subject, get_program(finding.subject)} if is_installed and is_program else {finding.subject}

@@ -16,9 +16,9 @@ from .rules import SEVERITIES
 PREFIX = "host_detection_"
 
 _DELIVERY = {
-    "waiting": "Number of events waiting for delivery to a webhook.",
+    "waiting": "Number of events that are due for a webhook, and that it has not accepted yet.",
     "rejected": "Number of events that a webhook refused in the last run.",
-    "dropped": "Number of events that the last run dropped because the queue was full.",
+    "dropped": "Number of due events that the last run dropped because the queue was full.",
 }
 
 
@@ -29,7 +29,11 @@ def render(report: Mapping[str, Any], ended: float) -> str:
         report: the run report. Metrics without a value are omitted, for example after an early failure.
         ended: end of the run in seconds since the epoch.
     """
-    baseline, delivery = report.get("baseline") or {}, report.get("delivery") or {}
+    baseline, delivery = report.get("baseline") or {}, dict(report.get("delivery") or {})
+    # No webhook was called for a held event, so it says nothing about the webhooks.
+    for name, held in (("waiting", "held"), ("dropped", "dropped_held")):
+        if held in delivery:
+            delivery[name] -= delivery[held]
     store = report.get("log_store")
     families: list[Family] = [
         ("last_run_timestamp_seconds", "End of the last run, successful or not.", [({}, ended)]),

@@ -188,6 +188,18 @@ class Proc:
             f"{self.root}/{pid}/exe", f"{self.root}/1/root{path}", shallow=False
         )
 
+    def read_end_of_executable(self, pid: str, size: int) -> bytes:
+        """Return the last bytes of a process's executable, even if it was deleted."""
+        if self._is_blocked(pid):
+            return b""
+        self._pending = pid
+        try:
+            with open(f"{self.root}/{pid}/exe", "rb") as file:
+                file.seek(max(0, file.seek(0, os.SEEK_END) - size))
+                return file.read(size)
+        finally:
+            self._pending = ""
+
     def read_age(self, pid: str) -> float:
         """Return the seconds since a process started, or infinity if that is unknown."""
         with suppress(OSError, IndexError):

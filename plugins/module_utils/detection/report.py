@@ -103,9 +103,13 @@ def _format_status(report: Mapping[str, Any]) -> list[str]:
     if delivery:
         counts = ", ".join(f"{delivery[name]} {name}" for name in _DELIVERY if delivery.get(name))
         lines.append(f"Webhooks in that run: {counts or 'nothing sent, nothing waiting'}.")
+        if delivery.get("held"):
+            lines.append(f"  {delivery['held']} of the waiting events are held, because the log store is ready.")
         for name, destination in (delivery.get("destinations") or {}).items():
             if destination["problem"]:
                 lines.append(f"  {name}: {destination['problem']} Next attempt in {destination['retry_in']} s.")
+            if destination.get("warning"):
+                lines.append(f"  {name}: {destination['warning']}")
     return ["", *lines] if lines else []
 
 

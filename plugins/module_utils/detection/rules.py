@@ -109,7 +109,7 @@ RULES = {
     "process.library_hijack": Rule(
         "high", "T1574.006",
         "`LD_PRELOAD` or `LD_AUDIT` with a library that no package owns, or `LD_LIBRARY_PATH` with a temporary "
-        "directory",
+        "directory; low for the directory of a PyInstaller program",
         advice=_PROCESS_ADVICE, false_positives="profilers and monitoring agents",
     ),
     "process.unusual_executable": Rule(

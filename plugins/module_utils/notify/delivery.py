@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Send alerts to webhooks while the log store is not ready, and keep undelivered alerts on disk.
+"""Send alerts to webhooks, hold those that a ready log store receives, and keep undelivered alerts on disk.
 
 The spool is saved after every acknowledgement, so that a restart sends nothing twice. If a crash happens between a
 receiver's 2xx and that save, the events are sent again with the same IDs.
@@ -29,6 +29,9 @@ MAX_PAUSE_SECONDS, MAX_PAUSES = 5.0, 3
 MAX_REFUSALS = 60
 """Maximum refused requests per destination in one delivery. This is enough to retry a refused batch event by event."""
 
+_HELD_SEVERITIES = {"auto": SEVERITIES[:-1], "degraded": SEVERITIES, "always": ()}
+"""For each value of `when`, the severities that are not sent while the log store is ready."""
+
 _WRONG_DESTINATION_STATUSES = (401, 404, 405, 407, 410)
 """Status codes for a wrong URL or token. A single event can cause any other 4xx, such as 403 from a firewall."""
 
@@ -38,6 +41,7 @@ class Options(NamedTuple):
 
     Attributes:
         when: "degraded" sends events only while the log store is not ready; "always" sends them in every run.
+            "auto" is "always" for critical events, and "degraded" for the others.
         to: "first" stops when one destination has accepted an event; "all" sends the event to every destination.
         min_severity: one of SEVERITIES.
         hold_seconds: how long the log store must be ready before an event counts as stored there.
@@ -60,7 +64,7 @@ class Options(NamedTuple):
     def from_config(cls, config: Any, version: str = "") -> Options:
         """Validate the `delivery` section of the configuration. Raises ConfigError."""
         options = read(config, "delivery", _OPTIONS)
-        for name, values in (("when", ("degraded", "always")), ("to", ("first", "all")), ("min_severity", SEVERITIES)):
+        for name, values in (("when", (*_HELD_SEVERITIES,)), ("to", ("first", "all")), ("min_severity", SEVERITIES)):
             if options[name] not in values:
                 raise ConfigError(f"Configuration option 'delivery.{name}' must be one of {', '.join(values)}.")
         options["destinations"] = tuple(
@@ -75,7 +79,7 @@ class Options(NamedTuple):
 
 
 _OPTIONS: dict[str, tuple[Kind, Any]] = {
-    "when": (str, "degraded"),
+    "when": (str, "auto"),
     "to": (str, "first"),
     "min_severity": (str, "medium"),
     "hold_seconds": (SECONDS, 600.0),
@@ -105,7 +109,8 @@ def deliver(
 ) -> dict[str, Any]:
     """Add the events of this run to the spool, and send those that are due.
 
-    While the log store is ready, send only the "resolved" events for previously delivered alerts.
+    While the log store is ready, hold the events that `options.when` selects. The "resolved" events for previously
+    delivered alerts are not held.
 
     Args:
         events: this run's events. Events from the previous delivery may be included; they are recognized by their IDs.
@@ -118,21 +123,24 @@ def deliver(
 
     Returns:
         A report without secrets. `sent`, `rejected` and `dropped` count the events of this delivery. `waiting` counts
-        the queued events. `destinations` maps each name to its last `problem` (or None) and `retry_in` in seconds.
+        the queued events. `held` and `dropped_held` count those of the waiting and the dropped events that were not due
+        for a webhook. `destinations` maps each name to its last `problem` (or None), `retry_in` in seconds, and a
+        `warning` about its type (or None).
 
     Raises FileError if the last save failed. The events are sent before the error is raised.
     """
     names = [destination.name for destination in options.destinations]
-    spool = Spool(spool_state, names, first_only=options.to == "first")
+    ready = store_state == "ready"
+    held_severities = _HELD_SEVERITIES[options.when] if ready else ()
+    spool = Spool(spool_state, names, first_only=options.to == "first", held_severities=held_severities)
     sender = _Sender(spool, options, save, clock, sleep, post, jitter, monotonic)
-    always, ready = options.when == "always", store_state == "ready"
     now = clock()
     spool.enqueue(events, now, options.min_severity)
-    spool.expire_stored_events(now, float("inf") if always else options.hold_seconds, ready=ready)
+    spool.expire_stored_events(now, options.hold_seconds, ready=ready)
     spool.remove_completed()
     spool.enforce_limit(options.spool_max)
     sender.save()
-    sender.send(include_firing=always or not ready)
+    sender.send()
     spool.remove_completed()
     sender.save()
     if sender.save_error is not None:
@@ -166,7 +174,7 @@ class _Sender:
             # A full disk must not prevent sending.
             self.save_error = error
 
-    def send(self, *, include_firing: bool) -> None:
+    def send(self) -> None:
         """Send to each destination that is not in backoff. New and ongoing alerts go before "resolved" events."""
         usable = [candidate for candidate in self._options.destinations if not self._get_retry_delay(candidate)]
         for number, destination in enumerate(usable):
@@ -174,9 +182,7 @@ class _Sender:
             # Each destination gets a share of the time, so that many slow responses cannot use up the whole budget.
             now = self._monotonic()
             self._turn_ends = now + (self._deadline - now) / destinations_left
-            if not include_firing or self._send_all(
-                destination, self._spool.pending_alerts(destination.name), destinations_left
-            ):
+            if self._send_all(destination, self._spool.due_alerts(destination.name), destinations_left):
                 self._send_all(destination, self._spool.pending_resolutions(destination.name), destinations_left)
 
     def _get_retry_delay(self, destination: Destination) -> float:
@@ -253,12 +259,15 @@ class _Sender:
         return {
             "sent": len(self._spool.sent_ids),
             "waiting": len(self._spool.value["queue"]),
+            "held": self._spool.count_held(),
             "rejected": len(self._spool.refused_ids),
             "dropped": self._spool.dropped,
+            "dropped_held": self._spool.dropped_held,
             "destinations": {
                 destination.name: {
                     "problem": self._spool.state(destination.name)["problem"],
                     "retry_in": round(self._get_retry_delay(destination)),
+                    "warning": receivers.WARNINGS.get(destination.type),
                 }
                 for destination in self._options.destinations
             },

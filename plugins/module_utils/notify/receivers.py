@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import re
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Optional
 
@@ -41,6 +42,11 @@ _DEFAULT_URLS = {
 }
 """Default URL of each destination type. In the EU, Opsgenie's URL is https://api.eu.opsgenie.com/v2/alerts."""
 _TYPES_REQUIRING_TOKEN = ("pagerduty", "opsgenie", "jsm")
+WARNINGS = {
+    "opsgenie": "Atlassian turns off Opsgenie and its API on 2027-04-05. Migrate to Jira Service Management, and "
+    "change the type of this destination to jsm."
+}
+"""Warnings by destination type. Source: Atlassian, "What happens when Opsgenie is turned off"."""
 
 _PAGERDUTY_SEVERITIES = {"critical": "critical", "high": "error", "medium": "warning", "low": "info", "info": "info"}
 _OPSGENIE_PRIORITIES = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4", "info": "P5"}
@@ -162,22 +168,31 @@ def _build_webhook(destination: Destination, events: Sequence[Event], version: s
 
 def _build_slack(destination: Destination, events: Sequence[Event], _version: str) -> _RequestParts:
     """Build a Slack request. Mattermost, Rocket.Chat and Discord (append /slack to the URL) also accept it."""
-    title = f"{_escape(_truncate(events[0]['host'], 200))}: {len(events)} alert{'s' if len(events) > 1 else ''}"
-    return destination.url, {}, {"text": "\n".join([title, *map(_format_line, events)])}
+    title = f"{_quote(events[0]['host'], 200)}: {len(events)} alert{'s' if len(events) > 1 else ''}"
+    payload: dict[str, Any] = {"text": "\n".join([title, *map(_format_line, events)])}
+    # Slack finds addresses even in code. Only Slack gets these fields, because other services may refuse them.
+    if destination.url.startswith(("https://hooks.slack.com/", "https://hooks.slack-gov.com/")):
+        payload.update(parse="none", unfurl_links=False, unfurl_media=False)
+    return destination.url, {}, payload
 
 
 def _format_line(event: Event) -> str:
-    """Format one event in at most _MAX_LINE_LENGTH characters, without markup that Slack would interpret."""
-    text = f"[{event['state']}] {event['severity']}: {event['summary']} ({event['rule']}, {event['subject']})"
-    max_length = _MAX_LINE_LENGTH
-    while len(escaped := _escape(_truncate(text, max_length))) > _MAX_LINE_LENGTH:
-        max_length -= 50
-    return f"• {escaped}"
+    text = f"{event['summary']} ({event['rule']}, {event['subject']})"
+    return f"• [{event['state']}] {event['severity']}: {_quote(text, _MAX_LINE_LENGTH)}"
 
 
-def _escape(text: str) -> str:
-    text = " ".join(text.splitlines())
-    return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+def _quote(text: str, max_length: int) -> str:
+    """Return the text as inline code, which is the only way to turn off Markdown that the chat services share."""
+    text = " ".join(text.splitlines()).replace("`", "\\x60")
+    # A zero-width space disarms the mentions of a whole channel, also in a service that looks for them in code.
+    text = re.sub(r"(?i)@(?=all|channel|everyone|here)", "@\u200b", text)
+    return f"`{_escape(text, max_length)}`"
+
+
+def _escape(text: str, max_length: int) -> str:
+    """Escape the text for Slack and for HTML. Truncate the result, but not within an entity."""
+    text = text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+    return re.sub(r"&[a-z]*…\Z", "…", _truncate(text, max_length))
 
 
 def _build_pagerduty(destination: Destination, events: Sequence[Event], version: str) -> _RequestParts:
@@ -206,6 +221,7 @@ def _build_opsgenie(destination: Destination, events: Sequence[Event], _version:
     """Build an Opsgenie request.
 
     Limits in characters: message 130, alias 512, description 15,000, source 100, entity 512.
+    The message, the description and the note can contain HTML, so they are escaped.
     """
     # This import costs nothing here, because sending needs http.client, which also imports urllib.parse.
     from urllib.parse import quote  # noqa: PLC0415
@@ -216,14 +232,14 @@ def _build_opsgenie(destination: Destination, events: Sequence[Event], _version:
     source = _truncate(event["host"], 100)
     if event["state"] == "resolved":
         url = f"{destination.url.rstrip('/')}/{quote(alias, safe='', errors='replace')}/close?identifierType=alias"
-        return url, headers, {"source": source, "note": _truncate(f"Resolved: {event['summary']}", 1000)}
+        return url, headers, {"source": source, "note": _escape(f"Resolved: {event['summary']}", 1000)}
     evidence = json.dumps(event["evidence"], ensure_ascii=False)
     description = "\n".join([event["summary"], event["subject"], event["advice"], evidence])
     details = ("rule", "severity", "technique", "fingerprint", "id", "first_seen", "last_seen")
     payload = {
-        "message": _truncate(f"{event['host']}: {event['summary']}", 130),
+        "message": _escape(f"{event['host']}: {event['summary']}", 130),
         "alias": alias,
-        "description": _truncate(description, 15000),
+        "description": _escape(description, 15000),
         "details": {name: str(event[name]) for name in details},
         "entity": _truncate(event["subject"], 512),
         "source": source,

@@ -39,16 +39,21 @@ class Spool:
         value: the dictionary. It is initially empty, and this object modifies it in place.
         names: the destination names, in order of preference.
         first_only: if true, an event is delivered when one destination accepts it. Otherwise all must accept it.
+        held_severities: the severities of the events that are left to the log store for now.
     """
 
-    def __init__(self, value: dict[str, Any], names: Sequence[str], *, first_only: bool) -> None:
+    def __init__(
+        self, value: dict[str, Any], names: Sequence[str], *, first_only: bool, held_severities: Sequence[str] = ()
+    ) -> None:
         self.value = value
         self._names = names
         self._first_only = first_only
+        self._held_severities = held_severities
         self.sent_ids: set[str] = set()
         self.refused_ids: set[str] = set()
         self.dropped = 0
         """IDs of the events that were acknowledged or refused through this object, and the number of dropped events."""
+        self.dropped_held = 0
         for name, default in _INITIAL_SPOOL.items():
             value.setdefault(name, load_json(json.dumps(default)))
         states = value["destinations"]
@@ -110,23 +115,36 @@ class Spool:
         self.value["queue"] = [entry for entry in queue if entry["seq"] not in evicted_seqs]
         # An event that at least one destination has accepted is not lost.
         self.dropped = sum(not entry["acked"] for entry in evicted)
+        self.dropped_held = sum(not entry["acked"] and self._is_held(entry) for entry in evicted)
         self.value["dropped"] += self.dropped
 
+    def _is_held(self, entry: Entry) -> bool:
+        """Return whether no destination needs this event while the log store stays ready."""
+        return entry["event"]["severity"] in self._held_severities and not self._resolves_any_alert(entry)
+
+    def count_held(self) -> int:
+        """Return the number of queued events that are not due for any destination."""
+        return sum(map(self._is_held, self.value["queue"]))
+
     def expire_stored_events(self, now: float, seconds: float, *, ready: bool) -> None:
-        """Record whether the log store is ready. Remove an event after the store has been ready for `seconds`.
+        """Record whether the log store is ready. Remove a held event after the store has been ready for `seconds`.
 
         The store must be ready without interruption, and time before the event was queued does not count.
-        Keep "resolved" events for alerts that were sent, because their receivers expect them.
+        Keep the "resolved" event of an alert that stays queued, because its receiver will expect it.
         """
         since = self.value["ready_since"]
         # If the clock was set back, `since` is in the future. Count from now instead.
         self.value["ready_since"] = min(now, now if since is None else since) if ready else None
         if not ready:
             return
-        remaining_entries = []
+        remaining_entries, due = [], set()
         for entry in self.value["queue"]:
+            event = entry["event"]
             entry["since"] = min(entry["since"], now)
-            if now - max(entry["since"], self.value["ready_since"]) < seconds or self._resolves_any_alert(entry):
+            if not self._is_held(entry) or (event["state"] == "resolved" and event["fingerprint"] in due):
+                remaining_entries.append(entry)
+                due.add(event["fingerprint"])
+            elif now - max(entry["since"], self.value["ready_since"]) < seconds:
                 remaining_entries.append(entry)
             else:
                 self._record_removal(entry)
@@ -140,6 +158,10 @@ class Spool:
             if name in self._pending_destinations(entry) and not (self._first_only and entry["acked"])
         ]
         return _share_fairly(sorted(entries, key=lambda entry: (-_severity_rank(entry["event"]), entry["seq"])))
+
+    def due_alerts(self, name: str) -> list[Entry]:
+        """Return the pending alerts for a destination that are not held."""
+        return [entry for entry in self.pending_alerts(name) if not self._is_held(entry)]
 
     def pending_resolutions(self, name: str) -> list[Entry]:
         """Return a destination's "resolved" events. Hold back any that follow a pending alert for the same finding."""

@@ -13,7 +13,7 @@ host_detection_accept_package_changes: true
 host_detection_allow: []
 # Servers and certificates that this host checks: log_store, vault, prometheus, alertmanager, certificates.
 host_detection_infrastructure: {}
-# Webhooks that receive findings while the log store is not ready:
+# Webhooks that receive critical findings, and the other findings while the log store is not ready:
 # {destinations: [{name: …, type: slack, url_credential: …}]}
 host_detection_delivery: {}
 # Secrets, keyed by name. The options above refer to a secret by its name, for example url_credential: NAME.

@@ -67,7 +67,8 @@ argument_specs:
         default: {}
       host_detection_delivery:
         description: >-
-          Webhooks that receive findings while the log store is not ready. The keys are C(when), C(to), C(min_severity),
+          Webhooks that receive critical findings, and the other findings while the log store is not ready.
+          The keys are C(when), C(to), C(min_severity),
           C(hold_seconds), C(spool_max), C(destinations). To keep a destination option secret, add C(_credential) to its
           name (for example, C(url_credential)) and set it to the name of an entry in O(host_detection_credentials).
         type: dict

@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.run_lock import locked
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import baseline, job, programs
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.report import format_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import listeners, processes
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
@@ -412,3 +413,16 @@ def test_the_last_report_is_refused_if_later_runs_cannot_be_recorded(
     monkeypatch.setattr(os, "statvfs", lambda _path: SimpleNamespace(f_flag=os.ST_RDONLY))
     with pytest.raises(DetectionError, match="is read-only"):
         job.load_last_report(host.settings)
+
+
+@pytest.mark.parametrize("kind", ["opsgenie", "jsm"])
+def test_only_opsgenie_gets_a_warning_that_names_its_successor(tmp_path, kind):
+    destination = {"name": "pager", "type": kind, "token": "t", "url": "http://127.0.0.1:1/"}
+    host = Host(tmp_path, delivery={"destinations": [destination]})
+    path, out = tmp_path / "detect.json", io.StringIO()
+    path.write_text(json.dumps(host.config))
+    path.chmod(0o600)
+    options = SimpleNamespace(config=str(path), check_config=True, sweep=False, serve=False, run=False)
+    assert detect.Detect.run(options, {}, out) == 0
+    for text in (out.getvalue(), format_report(host.run())):
+        assert ("2027-04-05" in text and "to jsm" in text) == (kind == "opsgenie")

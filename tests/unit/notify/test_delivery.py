@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery, spool
 from unit.notify.deliveries import Crashed, World, get_delivery_findings
@@ -39,6 +40,40 @@ def test_all_events_are_sent_while_the_log_store_is_not_ready(world: World, stor
 def test_nothing_is_sent_while_the_log_store_is_ready(world: World) -> None:
     assert get_counts(world.run(world.event(), store="ready")) == (0, 1, 0, 0)
     assert world.calls == []
+
+
+@pytest.mark.parametrize(("config", "sent"), [({}, ["e2"]), ({"when": "degraded"}, [])])
+def test_critical_event_is_sent_while_the_log_store_is_ready_unless_the_user_declines(config, sent):
+    world = World(**config)
+    world.run(world.event("high"), world.event("critical"), store="ready")
+    assert world.accepted_ids["a"] == sent
+
+
+def test_critical_event_and_its_resolution_outlast_the_hold_time(world):
+    world.replies = {"a": 500, "b": 500}
+    world.run(world.event("critical", finding="f"), store="ready")
+    world.run(world.event("low", state="resolved", finding="f"), store="ready")
+    for _iteration in range(5):
+        report = world.run(store="ready")
+        assert report["waiting"] > report["held"]
+    world.replies["a"] = 200
+    world.now += 3600
+    world.run(store="ready")
+    assert world.accepted_ids["a"] == ["e1", "e2"]
+
+
+def test_held_events_are_not_in_the_metrics_of_undelivered_events():
+    def read_metrics(report):
+        lines = metrics.render({"delivery": report}, 0).splitlines()
+        values = dict(line.split() for line in lines if line.startswith("host_detection_delivery_"))
+        return [float(values[f"host_detection_delivery_{name}"]) for name in ("waiting", "dropped")]
+
+    world = World(spool_max=2)
+    world.replies = {"a": 500, "b": 500}
+    for number in range(5):
+        events = [world.event("medium", state, f"f{number}") for state in ("new", "reminded", "resolved")]
+        assert read_metrics(world.run(*events, store="ready")) == [0, 0]
+    assert read_metrics(world.run(*(world.event("critical") for _number in range(3)), store="ready")) == [2, 1]
 
 
 def test_mode_always_sends_regardless_of_the_log_store() -> None:

@@ -104,8 +104,9 @@ class Host:
             self.ready_since = None
             return
         self.ready_since = now if self.ready_since is None else self.ready_since
-        if self.world.config["when"] == "degraded":
-            dequeued_ids = set(self.events) - {entry["event"]["id"] for entry in self.world.disk["queue"]}
+        if (when := self.world.config["when"]) != "always":
+            held = {name for name, event in self.events.items() if when != "auto" or event["severity"] != "critical"}
+            dequeued_ids = held - {entry["event"]["id"] for entry in self.world.disk["queue"]}
             self.stored_ids |= {
                 event_id
                 for event_id in dequeued_ids
@@ -120,7 +121,7 @@ class Host:
 @given(
     st.lists(step, min_size=1, max_size=12),
     st.sampled_from(["first", "all"]),
-    st.sampled_from(["degraded", "always"]),
+    st.sampled_from(["auto", "degraded", "always"]),
     st.sampled_from([3, 1000]),
 )
 def test_every_alert_is_accepted_or_reported_and_none_is_accepted_twice(

@@ -5,7 +5,9 @@
 
 from __future__ import annotations
 
+import html
 import json
+import re
 from typing import Any
 
 import pytest
@@ -84,10 +86,35 @@ def test_slack_gets_only_text_without_mentions() -> None:
     )
     assert list(body) == ["text"]
     assert body["text"].splitlines() == [
-        "web-1: 2 alerts",
-        "• [new] critical: &lt;!channel&gt; &amp; &lt;http://x|y&gt; (process.miner_name, /tmp/xmrig)",
-        "• [resolved] critical: A process has a miner's name. (process.miner_name, /tmp/xmrig)",
+        "`web-1`: 2 alerts",
+        "• [new] critical: `&lt;!channel&gt; &amp; &lt;http://x|y&gt; (process.miner_name, /tmp/xmrig)`",
+        "• [resolved] critical: `A process has a miner's name. (process.miner_name, /tmp/xmrig)`",
     ]
+
+
+@pytest.mark.parametrize("field", ["host", "summary", "subject"])
+@pytest.mark.parametrize("text", ["*EVIL*", "` [EVIL](https://x) `", "a\n# EVIL", "@channel @here @everyone @all EVIL"])
+def test_chat_markup_stays_inside_inline_code(field, text):
+    message = build_request("slack", make_event(**{field: text}))[1]["text"]
+    assert "EVIL" in message
+    assert "EVIL" not in re.sub(r"`[^`\n]+`", "", message)
+    assert not re.search(r"@\w", message)
+
+
+def test_slack_itself_is_asked_not_to_open_addresses():
+    body = build_request("slack", url="https://hooks.slack.com/services/x")[1]
+    assert (body["parse"], body["unfurl_links"], body["unfurl_media"]) == ("none", False, False)
+
+
+@pytest.mark.parametrize("kind", ["opsgenie", "jsm"])
+def test_html_stays_text(kind):
+    text = '<a href="https://x">&amp;</a>'
+    body = build_request(kind, make_event(summary=text, evidence={"command": text}))[1]
+    note = build_request(kind, make_event(summary=text, state="resolved"))[1]["note"]
+    for value in (body["message"], body["description"], note):
+        assert "<" not in value
+        assert text in html.unescape(value)
+    assert re.fullmatch("web-1: (&lt;)+…", build_request(kind, make_event(summary="<" * 200))[1]["message"])
 
 
 def test_pagerduty_gets_a_v2_trigger_event() -> None:
@@ -131,7 +158,8 @@ def test_pagerduty_resolves_with_the_same_key() -> None:
 )
 def test_severities_are_mapped_to_those_of_the_receiver(severity: str, pagerduty: str, priority: str) -> None:
     assert build_request("pagerduty", make_event(severity=severity))[1]["payload"]["severity"] == pagerduty
-    assert build_request("opsgenie", make_event(severity=severity))[1]["priority"] == priority
+    for kind in ("opsgenie", "jsm"):
+        assert build_request(kind, make_event(severity=severity))[1]["priority"] == priority
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ namespaces of containers, SCTP, and ports that a packet filter forwards.
 from __future__ import annotations
 
 import fnmatch
+import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional, Union
@@ -23,7 +24,7 @@ from ..procfs import Proc
 from ..slots import Quota
 from ..sockets import Socket, format_address, format_endpoint
 from .known_listeners import KNOWN_LISTENERS
-from .signs import DELETED
+from .signs import DELETED, UPDATE_SUFFIX, get_program
 
 ENTRY: Mapping[str, tuple[Kind, Any]] = {
     "port": ((int, str), None),
@@ -33,6 +34,8 @@ ENTRY: Mapping[str, tuple[Kind, Any]] = {
     "program": (str, None),
 }
 """Fields of an allowlist entry. An entry applies only if all of its fields match."""
+
+_UNKNOWN = "an unknown program"
 
 Network = tuple[int, int, int]
 """Address length in bytes, network address as an integer, and network mask as an integer."""
@@ -60,10 +63,10 @@ class Entry(NamedTuple):
         size, network, mask = self.network
         return size == len(socket.address) and int.from_bytes(socket.address, "big") & mask == network
 
-    def matches_owner(self, users: Iterable[str], program: str) -> bool:
-        """Return whether one of the users and the program match."""
+    def matches_owner(self, users: Iterable[str], names: Iterable[str]) -> bool:
+        """Return whether one of the users and one of the program's names match."""
         return (self.user is None or self.user in users) and (
-            self.program is None or fnmatch.fnmatchcase(program, self.program)
+            self.program is None or any(fnmatch.fnmatchcase(name, self.program) for name in names)
         )
 
 
@@ -190,7 +193,9 @@ class _OwnerChecker:
     """Builds findings for sockets that require a lookup of the owning process."""
 
     def __init__(self, proc: Proc, options: Options, known: Collection[str], blind_spots: list[str]) -> None:
-        self._proc, self._known, self._uses_defaults = proc, known, options.defaults
+        self._proc, self._uses_defaults = proc, options.defaults
+        # A baseline of an earlier release can name a replaced program with the suffix of its update.
+        self._known = {*known, *(re.sub(rf"{UPDATE_SUFFIX}(?= \(user \d+\)\Z)", "", name) for name in known)}
         self._entries = [entry for entry in options.entries if entry.user is not None or entry.program is not None]
         self._blind_spots = blind_spots
         self._quota = Quota(blind_spots)
@@ -223,10 +228,10 @@ class _OwnerChecker:
         return findings
 
     def _check_socket(self, socket: Socket, pid: Optional[str]) -> Optional[Finding]:
-        program, users = self._get_program(pid)
+        program, file, users = self._get_program(pid)
         user = self._proc.get_user_name(socket.uid)
         if any(
-            entry.matches_socket(socket) and entry.matches_owner({*users, user, str(socket.uid)}, program)
+            entry.matches_socket(socket) and entry.matches_owner({*users, user, str(socket.uid)}, (program, file))
             for entry in self._entries
         ):
             return None
@@ -262,16 +267,14 @@ class _OwnerChecker:
             key,
         )._replace(user=socket.uid, unless_packaged=exception)
 
-    def _inspect_process(self, pid: Optional[str]) -> tuple[str, set[str]]:
-        """Return the program (prefixed with its path scope), and the user's name and ID."""
+    def _inspect_process(self, pid: Optional[str]) -> tuple[str, str, set[str]]:
+        """Return the program and the last name of its file (each after its path scope), and the user's name and ID."""
         if pid is None:
-            return "an unknown program", set()
+            return _UNKNOWN, _UNKNOWN, set()
         try:
-            program, uid = self._proc.read_executable(pid), self._proc.read_uid(pid)
+            exe, uid = self._proc.read_executable(pid), self._proc.read_uid(pid)
         except (OSError, KeyError, IndexError):
-            return "an unknown program", set()
+            return _UNKNOWN, _UNKNOWN, set()
         location = self._proc.get_path_scope(pid)
-        # Remove the suffix " (deleted)": after an update, the same program still runs from the deleted file.
-        name = program.removesuffix(DELETED)
-        users = {self._proc.get_user_name(uid), str(uid)}
-        return f"{location}: {name}" if location else name, users
+        prefix = f"{location}: " if location else ""
+        return prefix + get_program(exe), prefix + exe.removesuffix(DELETED), {self._proc.get_user_name(uid), str(uid)}

@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Optional
 
 from ..procfs import Proc
-from .signs import DELETED, Process, Sign, get_kind, is_loader
+from .signs import DELETED, Process, Sign, get_kind, get_program, is_loader
 
 # fmt: off
 TEMPORARY_DIRECTORIES = (
@@ -42,6 +42,12 @@ MAX_SCRIPT_SECONDS = 3600
 """Installers and configuration management run scripts from /tmp, but not for longer than this."""
 MAX_PRELOADS, MAX_LIBRARY_PATHS = 8, 256
 """More entries than these are a finding by themselves. An environment can have a million."""
+MAX_BUNDLES, MAX_BUNDLE_DEPTH = 2, 8
+"""Limits for the PyInstaller directories of one process, and for the ancestors among which to find their program."""
+
+_BUNDLE_DIRECTORY = r"(.*/_MEI)[0-9A-Za-z]{6,16}/"
+_BUNDLE_MAGIC = b"MEI\x0c\x0b\x0a\x0b\x0e"
+"""Marks the archive in a PyInstaller program. Only the ELF section headers and a few small sections follow it."""
 
 _TEMPORARY, _HIJACK = "process.temporary_executable", "process.library_hijack"
 _VARIABLE = rb"(?:^|\0)(LD_PRELOAD|LD_AUDIT|LD_LIBRARY_PATH)=([^\0]+)"
@@ -63,8 +69,8 @@ class LocationChecker:
         signs = []
         if exe.endswith(DELETED):
             # Do not check whether the suffix is part of the real name: a user's file system can block forever.
-            path = re.sub(r"(?:\.dpkg-new|\.dpkg-tmp|;[0-9a-f]{8})\Z", "", exe.removesuffix(DELETED))
-            signs.append(Sign("process.deleted_executable", "The executable was deleted.", unless_packaged=(path, "*")))
+            package = (process.program, "*")
+            signs.append(Sign("process.deleted_executable", "The executable was deleted.", unless_packaged=package))
         if exe not in self._signs:
             if len(self._signs) > 1024:
                 self._signs.clear()
@@ -164,9 +170,35 @@ class LocationChecker:
         for path, name in libraries.items():
             file = self._find_library(path) if has_system_path and "/" not in path else path
             yield Sign(_HIJACK, f"{name} loads a library.", path, None, (file, "*"))
-        for path in filter(self.is_temporary, directories):
+        temporary = set(filter(self.is_temporary, directories))
+        bundles = [match for path in sorted(temporary) if (match := re.fullmatch(_BUNDLE_DIRECTORY, path))]
+        for bundle in bundles[:MAX_BUNDLES]:
+            if program := self._find_bundle(process, bundle[0][:-1]):
+                temporary.remove(bundle[0])
+                # The name is random, so the program identifies the finding.
+                summary = "A PyInstaller program loads the libraries that it has unpacked."
+                yield Sign(_HIJACK, summary, f"{bundle[1]}* of {program}", "low")
+        for path in temporary:
             severity = "low" if self._proc.is_read_only_fuse_mount("/".join(path.split("/")[:3])) else None
             yield Sign(_HIJACK, "LD_LIBRARY_PATH has a temporary directory.", path[:-1], severity)
+
+    def _find_bundle(self, process: Process, directory: str) -> str:
+        """Return the one-file PyInstaller program that has put the directory into this process's environment, or "".
+
+        Such a program unpacks itself, sets the variable, and starts itself again as its own child. The name of the
+        directory proves nothing, because any user can choose it. Source: PyInstaller, "Advanced Topics".
+        """
+        proc, pid, exe = self._proc, process.pid, process.exe
+        with suppress(OSError):
+            for _step in range(MAX_BUNDLE_DEPTH):
+                parent, parent_exe = proc.find_parent(pid)
+                if not parent:
+                    break
+                if os.fsencode(directory) not in proc.read_command(parent, "environ"):
+                    is_bundle = exe == parent_exe and _BUNDLE_MAGIC in proc.read_end_of_executable(pid, 64 * 1024)
+                    return get_program(exe) if is_bundle else ""
+                pid, exe = parent, parent_exe
+        return ""
 
     def _find_library(self, name: str) -> str:
         multiarch = f"/usr/lib/{os.uname().machine}-linux-gnu"

@@ -281,7 +281,7 @@ class _ProcessScanner:
         if key in self._harmless_names:
             return []
         signs = []
-        paths = (exe, _get_invoked_name(title), *(process.arguments[:8] if is_loader(exe) else ()))
+        paths = (process.program, _get_invoked_name(title), *(process.arguments[:8] if is_loader(exe) else ()))
         names = (name, *(path.rpartition("/")[2] for path in paths))
         if hit := next(filter(None, map(self._options.names.match, names)), ""):
             signs.append(Sign("process.miner_name", f"Process name matches a miner: {hit}.", hit, "low"))
@@ -295,11 +295,14 @@ class _ProcessScanner:
     def _check_text(self, process: Process) -> list[Sign]:
         pid, exe, name, command, _kind = process
         signs, match = self._check_names(process), self._options.arguments.match(command)
-        if match and pid not in self._ancestry and not (exe in _TEXT_TOOLS and not self._proc.get_path_scope(pid)):
+        if match and pid not in self._ancestry and not self._is_text_tool(process):
             signs.append(Sign("process.miner_arguments", "Mining arguments found.", match))
         if commands.is_too_long(command):
             self._add_named_blind_spot("A command line is too long to be scanned completely", exe or name)
         return signs
+
+    def _is_text_tool(self, process: Process) -> bool:
+        return process.program in _TEXT_TOOLS and not self._proc.get_path_scope(process.pid)
 
     def _check_environment(self, process: Process) -> Iterator[Sign]:
         environment = self._proc.read_command(process.pid, "environ")

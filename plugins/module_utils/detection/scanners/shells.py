@@ -40,7 +40,7 @@ class ShellChecker:
         if kind != "filter" and proc.is_network_socket(pid, "0") and any(proc.is_network_socket(pid, n) for n in "12"):
             summary = "The standard input and output are network sockets."
             # inetd and systemd start servers this way.
-            server = Sign(RULE, summary, unless_packaged=(process.exe, "*"))
+            server = Sign(RULE, summary, unless_packaged=(process.program, "*"))
             yield Sign(RULE, summary, self._read_file(pid, "0")) if kind in KINDS else server
         elif kind == "shell" and (socket := proc.find_network_socket(pid)):
             yield Sign(RULE, "A shell has a network socket open.", socket, "high")
@@ -112,5 +112,5 @@ def _runs_program(process: Process) -> bool:
         is_remote = any(name.startswith(("tcp", "udp", "ssl", "openssl", "socks", "proxy")) for name in types)
         return is_remote and not types.isdisjoint(("exec", "system", "shell"))
     # In OpenBSD's nc, -c and -e are options for TLS.
-    is_netcat = not process.exe.endswith(("openssl", "telnet", ".openbsd"))
+    is_netcat = not process.program.endswith(("openssl", "telnet", ".openbsd"))
     return is_netcat and any(re.fullmatch(_RELAY_OPTION, argument) for argument in arguments)

@@ -6,10 +6,13 @@
 from __future__ import annotations
 
 import os
+import re
 from typing import NamedTuple, Optional
 
 DELETED = " (deleted)"
 """The kernel appends this text to the path of a deleted executable."""
+UPDATE_SUFFIX = r"(?:\.dpkg-new|\.dpkg-tmp|;[0-9a-f]{8})"
+"""dpkg and rpm rename a file with such a suffix over the old one. The kernel may show that name for the old one."""
 
 _PROGRAMS = {
     "shell": "sh ash bash bsd-csh csh dash fish ksh mksh rbash tcsh zsh",
@@ -27,6 +30,14 @@ _PROGRAMS = {
 _KINDS = {name: kind for kind, names in _PROGRAMS.items() for name in names.split()}
 
 
+def get_program(exe: str) -> str:
+    """Return the path at which the executable of a process was installed, even if an update has replaced it since.
+
+    A file that still exists keeps its whole name, because no update has replaced it.
+    """
+    return re.sub(rf"{UPDATE_SUFFIX}\Z", "", exe.removesuffix(DELETED)) if exe.endswith(DELETED) else exe
+
+
 def get_kind(exe: str, command: bytes = b"") -> str:
     """Return the kind of a well-known program, such as "interpreter" for /usr/bin/python3.11, or ""."""
     if is_loader(exe):
@@ -34,7 +45,7 @@ def get_kind(exe: str, command: bytes = b"") -> str:
     if exe.rpartition("/")[2].startswith("busybox"):
         # BusyBox is one executable for many programs. Its first or second argument selects one.
         exe = next((os.fsdecode(word) for word in command.split(b"\0", 2)[:2] if not word.endswith(b"busybox")), "")
-    return _KINDS.get(exe.removesuffix(DELETED).rpartition("/")[2].partition(".")[0].rstrip("0123456789"), "")
+    return _KINDS.get(get_program(exe).rpartition("/")[2].partition(".")[0].rstrip("0123456789"), "")
 
 
 def is_loader(exe: str) -> bool:
@@ -50,6 +61,11 @@ class Process(NamedTuple):
     name: str
     command: bytes
     kind: str = ""
+
+    @property
+    def program(self) -> str:
+        """See get_program."""
+        return get_program(self.exe)
 
     @property
     def arguments(self) -> list[str]:

@@ -261,3 +261,23 @@ def test_real_udp_socket_of_this_process() -> None:
         port = udp_socket.getsockname()[1]
         findings = listeners.scan(Proc(), make_options(udp_ephemeral=True)).findings
         assert [finding.evidence["protocol"] for finding in findings if finding.evidence.get("port") == port] == ["udp"]
+
+
+@pytest.mark.parametrize("suffix", ["", ".dpkg-new", ".dpkg-tmp", ";5f3a2b1c"])
+def test_listener_stays_allowed_after_an_update_replaced_its_program(tree, suffix):
+    tree.process(60, "nginx", f"/usr/sbin/nginx{suffix} (deleted)", sockets=[1])
+    tree.socket("tcp", ("0.0.0.0", 80), 1)
+    assert scan_single_finding(tree).unless_packaged[0] == "/usr/sbin/nginx"
+    # Earlier releases showed and recorded the name with the suffix.
+    for name in ("/usr/sbin/nginx", f"/usr/sbin/nginx{suffix}"):
+        assert scan(tree, {"program": name}).findings == []
+        assert listeners.scan(tree.proc(), make_options(), [f"tcp *:80 {name} (user 0)"]).findings == []
+
+
+@pytest.mark.parametrize(
+    ("exe", "user"), [("/opt/x.dpkg-new", 1), ("/opt/x;evil (deleted)", 1), ("/opt/x.dpkg-new (deleted)", 2)]
+)
+def test_imitation_of_an_update_is_not_allowed(tree, exe, user):
+    tree.process(60, "x", exe, sockets=[1], user=user)
+    tree.socket("tcp", ("0.0.0.0", 80), 1)
+    assert scan_single_finding(tree, {"program": "/opt/x"}).severity == "high"

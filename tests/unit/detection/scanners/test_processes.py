@@ -18,6 +18,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import allowlist
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, Scan
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs import Proc
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import processes
@@ -543,3 +544,67 @@ def test_real_test_processes_have_no_findings(start: Callable[..., int]) -> None
     own = [one for one in full_scan.findings if {pid, os.getpid()} & set(one.evidence.get("pids", ()))]
     # In a clone below /tmp, .venv/bin/pytest really is a temporary script.
     assert [one for one in own if one.rule != "process.temporary_script" and not is_about_this_python(one)] == []
+
+
+@pytest.mark.parametrize(
+    ("program", "command", "rules"),
+    [
+        ("/usr/bin/ncat", ["x", "-e", "/bin/sh"], {"process.reverse_shell"}),
+        ("/usr/bin/nc.openbsd", ["x", "-c"], set()),
+        ("/usr/bin/less", ["x", "stratum+tcp://pool.example:3333"], set()),
+        ("/usr/bin/xmrig", ["x"], {"process.miner_name"}),
+    ],
+)
+def test_rules_recognize_a_program_that_an_update_replaced(tree, program, command, rules):
+    tree.process(60, "x", f"{program};5f3a2b1c (deleted)", command)
+    assert {finding.rule for finding in scan(tree).findings} == {"process.deleted_executable", *rules}
+
+
+@pytest.mark.parametrize(("program", "is_allowed"), [("/opt/.app/x", True), ("/tmp/x", False)])
+def test_allowlist_follows_an_update_only_where_packages_install(tree, program, is_allowed):
+    tree.process(60, "x", f"{program}.dpkg-new (deleted)", ["x"])
+    remaining = allowlist.apply(scan(tree).findings, [{"rule": "process.*", "subject": program}])
+    assert len(remaining) == (0 if is_allowed else 2)
+
+
+def start_bundle(tree, pid, exe, directory, parent_exe=None, inherited=""):
+    """Simulate PyInstaller's bootloader, its child, and a program that the child has started."""
+    (tree.process(pid, "borg", parent_exe or exe, ["borg"]) / "environ").write_text(f"LD_LIBRARY_PATH={inherited}\0")
+    for child, path in ((pid + 1, exe), (pid + 2, "/usr/bin/ssh")):
+        (tree.process(child, "x", path, ["x"], child - 1) / "environ").write_text(f"LD_LIBRARY_PATH={directory}\0")
+
+
+def write_program(path, content=b"MEI\x0c\x0b\x0a\x0b\x0e"):
+    path.write_bytes(bytes(100_000) + content + bytes(3000))
+    return str(path)
+
+
+def list_hijacks(tree):
+    return [finding for finding in scan(tree).findings if finding.rule == "process.library_hijack"]
+
+
+def test_pyinstaller_program_is_one_low_finding_for_all_starts(tree, tmp_path):
+    borg = write_program(tmp_path / "borg")
+    start_bundle(tree, 60, borg, "/tmp/_MEIa1B2c3")
+    (first,) = list_hijacks(tree)
+    start_bundle(tree, 55, borg, "/tmp/_MEIx7Y8z9")
+    (second,) = list_hijacks(tree)
+    assert (second.severity, second.fingerprint) == ("low", first.fingerprint)
+    start_bundle(tree, 70, write_program(tmp_path / "other"), "/tmp/_MEIq4R5s6")
+    assert len(list_hijacks(tree)) == 2
+
+
+@pytest.mark.parametrize("case", ["no archive", "other parent", "inherited", "second directory"])
+def test_directory_that_pyinstaller_has_not_set_stays_high(tree, tmp_path, case):
+    exe = write_program(tmp_path / "x", b"") if case == "no archive" else write_program(tmp_path / "x")
+    directory = "/tmp/_MEIa1B2c3"
+    start_bundle(
+        tree,
+        60,
+        exe,
+        f"{directory}:/tmp/lib" if case == "second directory" else directory,
+        "/usr/bin/bash" if case == "other parent" else None,
+        directory if case == "inherited" else "",
+    )
+    high = [finding.subject for finding in list_hijacks(tree) if finding.severity == "high"]
+    assert high == ["/tmp/lib" if case == "second directory" else directory]
