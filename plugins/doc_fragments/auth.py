@@ -79,6 +79,8 @@ options:
     type: str
   region:
     description:
-      - AWS region of the STS endpoint for V(aws_iam). The default is C(us-east-1).
+      - AWS region of the STS endpoint for V(aws_iam). The default is C(us-east-1), with the global endpoint.
+      - For another region, the auth method in Vault needs C(sts_endpoint) and C(sts_region), or
+        C(use_sts_region_from_client).
     type: str
 """

@@ -5,7 +5,9 @@
 
 from __future__ import annotations
 
+import json
 import os
+from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Optional
@@ -21,6 +23,8 @@ from .products import read_variable
 
 KUBERNETES_JWT = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 """Path at which Kubernetes mounts the service account token of a pod."""
+
+_AWS_DOMAINS = {"cn": "amazonaws.com.cn", "eusc": "amazonaws.eu"}
 
 Options = Mapping[str, Any]
 
@@ -77,14 +81,21 @@ def _login_aws_iam(client: VaultClient, options: Options) -> None:
     access, secret, session = (options.get(f"aws_{name}") for name in ("access_key", "secret_key", "security_token"))
     if not (access and secret):
         access, secret, session = _find_aws_credentials(options.get("aws_profile"))
-    client.hvac.auth.aws.iam_login(
-        access,
-        secret,
-        session_token=session,
-        header_value=options.get("aws_iam_server_id"),
-        role=options.get("role_id"),
-        region=options.get("region") or "us-east-1",
-        **_get_mount_args(options),
+    from hvac import aws_utils  # noqa: PLC0415 - the client reports a missing hvac
+
+    # hvac's own login signs for the region, but always names the global endpoint, which accepts only us-east-1.
+    region = options.get("region") or "us-east-1"
+    domain = _AWS_DOMAINS.get(region.partition("-")[0], "amazonaws.com")
+    host = "sts.amazonaws.com" if region == "us-east-1" else f"sts.{region}.{domain}"
+    request = aws_utils.generate_sigv4_auth_request(options.get("aws_iam_server_id"))
+    request.headers["Host"] = host
+    aws_utils.SigV4Auth(access, secret, session, region).add_auth(request)
+    headers = json.dumps({name: [value] for name, value in request.headers.items()})
+    parts = {"url": f"https://{host}/", "headers": headers, "body": request.body}
+    body = {f"iam_request_{name}": b64encode(text.encode()).decode() for name, text in parts.items()}
+    client.hvac.adapter.login(
+        encode_path(f"/v1/auth/{options.get('mount_point') or 'aws'}/login"),
+        json={**body, "iam_http_request_method": request.method, "role": options.get("role_id")},
     )
 
 

@@ -178,7 +178,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         send = partial(RawAdapter.request, self, method, target, raise_exception=False, hooks=hooks, **kwargs)
         timeout = kwargs.get("timeout", self._kwargs["timeout"])
         # Limit the total time of every request except an upload, whose duration depends on the size of the file.
-        if hasattr(kwargs.get("data"), "read"):
+        if is_upload := hasattr(kwargs.get("data"), "read"):
             send = partial(convert_parser_errors, send)
         else:
             send = partial(finish_in_time, send, max(timeout) if isinstance(timeout, tuple) else timeout)
@@ -207,8 +207,10 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
                 error = from_response(response, method, self.endpoint, url)
                 if may_lack_raft(error, url):
                     check_raft(f"use {url.removeprefix('/v1/')}", self.base_uri, self._read_storage_type())
-                # 412: the node lags behind. 429 and 502-504: the node is overloaded, or an election is in progress.
-                repeatable = method in SAFE_METHODS and response.status_code in (412, 429, 502, 503, 504)
+                # 429 and 502-504: the node is overloaded, or an election is in progress.
+                repeatable = method in SAFE_METHODS and response.status_code in (429, 502, 503, 504)
+                # 412: the node lags behind and has not processed the request, so a write can be repeated too.
+                repeatable = repeatable or (response.status_code == 412 and not is_upload)
                 if retries_left <= 0 or not repeatable or isinstance(error, (VaultSealedError, VaultRateLimitError)):
                     raise error
             self._sleep(min(0.2 * 2**attempt, 5.0))

@@ -28,7 +28,10 @@ def avoid_standby_reads(client: VaultClient) -> VaultClient:
     """
     with suppress(VaultError):
         health = client.status("sys/health")[1]
-        if serves_reads_on_standby(detect_product(health.get("version"), health), health.get("version")):
+        version = health.get("version")
+        # Vault Enterprise has performance standbys. A load balancer can pass the next request to one of them.
+        is_enterprise = health.get("enterprise") or health.get("performance_standby") or "+ent" in (version or "")
+        if is_enterprise or serves_reads_on_standby(detect_product(version, health), version):
             leader = client.for_leader()
             if is_leader(leader):
                 return leader

@@ -19,6 +19,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_METHODS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
 from unit.vault.fake import FakeVault, errors, refused
 
 LOGGED_IN = {"auth": {"client_token": "hvs.login", "lease_duration": 3600}}
@@ -215,6 +218,25 @@ class TestAws:
         assert '"session"' in headers
         assert vault.seen[-1].json["role"] == "dr"
         assert SECRET not in json.dumps(vault.seen[-1].json) + headers
+
+    @pytest.mark.parametrize(
+        ("region", "host"),
+        [
+            ("", "sts.amazonaws.com"),
+            ("us-east-1", "sts.amazonaws.com"),
+            ("eu-west-1", "sts.eu-west-1.amazonaws.com"),
+            ("cn-north-1", "sts.cn-north-1.amazonaws.com.cn"),
+        ],
+    )
+    def test_signs_for_the_endpoint_of_the_region_like_botocore(self, vault: FakeVault, region: str, host: str) -> None:
+        headers = {name: values[0] for name, values in json.loads(self.headers(vault, **AWS, region=region)).items()}
+        url, body = (base64.b64decode(vault.seen[-1].json[f"iam_request_{name}"]).decode() for name in ("url", "body"))
+        assert (url, headers["Host"]) == (f"https://{host}/", host)
+        signature = headers.pop("Authorization").rpartition("=")[2]
+        request = AWSRequest("POST", url, headers, body)
+        request.context["timestamp"] = headers["X-Amz-Date"]
+        signer = SigV4Auth(Credentials(AWS["aws_access_key"], AWS["aws_secret_key"]), "sts", region or "us-east-1")
+        assert signature == signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request)
 
     def test_uses_the_credentials_of_boto3_by_default(self, vault: FakeVault, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("AWS_ACCESS_KEY_ID", "AKIAENVIRONMENT")

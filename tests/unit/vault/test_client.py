@@ -194,7 +194,20 @@ class TestRetries:
         assert len(vault.seen) == 1
 
     @pytest.mark.parametrize("method", ["PUT", "POST", "DELETE"])
-    @pytest.mark.parametrize("status", [412, 429, 502, 503, 504])
+    def test_retries_a_write_that_a_lagging_node_has_not_processed(
+        self, vault: FakeVault, clock: Clock, method: str
+    ) -> None:
+        vault.on(method, "x", errors("required index state not present"), 412).on(method, "x", {"data": 1})
+        assert make_retrying_client(vault, clock).request(method, "x", json={"a": 1}) == {"data": 1}
+        assert [request.json for request in vault.seen] == [{"a": 1}] * 2
+
+    def test_does_not_send_the_rest_of_a_file_after_412(self, vault: FakeVault, clock: Clock) -> None:
+        vault.on("POST", "x", errors("required index state not present"), 412).on("POST", "x", {})
+        with pytest.raises(VaultApiError):
+            make_retrying_client(vault, clock).upload("x", io.BytesIO(b"snapshot"), 1.0)
+
+    @pytest.mark.parametrize("method", ["PUT", "POST", "DELETE"])
+    @pytest.mark.parametrize("status", [429, 502, 503, 504])
     def test_does_not_retry_a_write_after_a_response(
         self, vault: FakeVault, clock: Clock, method: str, status: int
     ) -> None:

@@ -47,3 +47,14 @@ def test_client_switches_to_the_leader_only_if_standbys_serve_reads(
     vault.on("GET", "sys/health", {"version": version}, 429, at=URL)
     vault.on("GET", "sys/leader", {"leader_address": OTHER}, at=URL)
     assert avoid_standby_reads(vault.client()).connection.url == expected
+
+
+@pytest.mark.parametrize(
+    ("health", "status"),
+    [({"performance_standby": True}, 473), ({"enterprise": True}, 200), ({"version": "1.15.6+ent"}, 200)],
+)
+def test_client_avoids_simulated_performance_standbys(vault: FakeVault, health: dict[str, Any], status: int) -> None:
+    node(vault, OTHER)
+    vault.on("GET", "sys/health", health, status, at=URL)
+    vault.on("GET", "sys/leader", {"leader_address": OTHER}, at=URL)
+    assert avoid_standby_reads(vault.client()).connection.url == OTHER
