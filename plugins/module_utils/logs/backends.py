@@ -38,6 +38,8 @@ MAX_RESPONSE = 16 * 1024 * 1024
 """Maximum number of bytes to search, in a response or at the end of a file."""
 MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.25, 2.0
 """Seconds between requests. The pause grows over time, so that searches for many hosts do not overload a backend."""
+MAX_RETRY_AFTER = 60.0
+"""Longest Retry-After to honor, in seconds."""
 MAX_CLOCK_SKEW = 60.0
 """Maximum clock difference between the logging host and this machine, in seconds."""
 
@@ -314,12 +316,15 @@ TYPES: Mapping[str, Callable[[Backend, str, float], bool]] = {
 """
 
 
-def call_api(backend: Backend, method: str, path: str, body: Any = None) -> Any:
-    """Send a request to a backend, and return the parsed response. Raises LogsError."""
+def call_api(backend: Backend, method: str, path: str, body: Any = None, pauses: Sequence[float] = ()) -> Any:
+    """Send a request to a backend, and return the parsed response. Raises LogsError.
+
+    `pauses` has the seconds to wait before each retry while the backend is overloaded.
+    """
     try:
-        return _fetch_json(backend, backend.url.rstrip("/") + path, body, method)
+        return _fetch_json(backend, backend.url.rstrip("/") + path, body, method, pauses)
     except HttpError as error:
-        if error.reason and error.status != 401:
+        if error.reason and error.status != 401 and backend.type != "loki":
             error.args = (
                 f"{_describe_backend(backend)} answered {method} {path} with HTTP {error.status}: {error.reason}.",
             )
@@ -327,20 +332,25 @@ def call_api(backend: Backend, method: str, path: str, body: Any = None) -> Any:
 
 
 def _read_reason(body: bytes, backend: Backend) -> str:
+    # Loki's errors are plain text. An HTML page comes from a proxy.
+    is_text = backend.type == "loki" and not body.lstrip().startswith(b"<")
+    reason = body[:65536].decode(errors="replace") if is_text else ""
     with suppress(ValueError, LookupError, TypeError):
         cause = load_json(body[:65536])["error"]
         # The innermost cause is the most specific one.
         while isinstance(cause, dict) and cause.get("caused_by"):
             cause = cause["caused_by"]
-        # Hide the credentials first. A module cannot recognize them after they are cut.
-        redactor = Redactor({"token": backend.token, "password": backend.password})
-        return redactor.text(str(cause if isinstance(cause, str) else cause["reason"]))[:300].rstrip(".")
-    return ""
+        reason = str(cause if isinstance(cause, str) else cause["reason"])
+    # Hide the credentials first. A module cannot recognize them after they are cut.
+    redactor = Redactor({"token": backend.token, "password": backend.password})
+    return " ".join(redactor.text(reason).split())[:300].rstrip(".")
 
 
-def _fetch_json(backend: Backend, address: str, body: Any = None, method: Optional[str] = None) -> Any:
+def _fetch_json(
+    backend: Backend, address: str, body: Any = None, method: Optional[str] = None, pauses: Sequence[float] = ()
+) -> Any:
     try:
-        content = _fetch(backend, address, body, method)
+        content = _fetch(backend, address, body, method, pauses)
         if len(content) >= MAX_RESPONSE:
             raise ResponseTooLargeError(f"{_describe_backend(backend)} returned more than {MAX_RESPONSE} bytes.")
         check_value_count(content)
@@ -349,7 +359,9 @@ def _fetch_json(backend: Backend, address: str, body: Any = None, method: Option
         raise LogsError(f"{_describe_backend(backend)} did not return JSON. Check the url option.") from error
 
 
-def _fetch(backend: Backend, address: str, body: Any = None, method: Optional[str] = None) -> bytes:
+def _fetch(
+    backend: Backend, address: str, body: Any = None, method: Optional[str] = None, pauses: Sequence[float] = ()
+) -> bytes:
     headers = {"Accept": "application/json"}
     if backend.token:
         headers["Authorization"] = f"Bearer {backend.token}"
@@ -369,9 +381,16 @@ def _fetch(backend: Backend, address: str, body: Any = None, method: Optional[st
         raise LogsError(f"{_describe_backend(backend)} is not responding: {error.reason}.") from error
     if 200 <= response.status < 300:
         return response.body
-    hint = "Check its credentials." if response.status in (401, 403) else "Check the url option."
+    # After a gateway error, a POST may have advanced a scroll, and its retry would skip a page.
+    if pauses and (response.status == 429 or (verb == "GET" and response.status in (502, 503, 504))):
+        time.sleep(max(pauses[0], min(response.retry_after or 0, MAX_RETRY_AFTER)))
+        return _fetch(backend, address, body, method, pauses[1:])
+    is_loki = backend.type == "loki"
+    reason = _read_reason(response.body, backend) if method or is_loki else ""
+    quote = f": {reason}" if reason and is_loki and response.status >= 400 and response.status not in (401, 404) else ""
+    hint = " Check its credentials." if response.status in (401, 403) else "" if quote else " Check the url option."
     if response.status == 429 or response.status >= 500:
-        hint = "It is reachable, but temporarily unavailable."
-    failure = HttpError(f"{_describe_backend(backend)} returned HTTP {response.status}. {hint}")
-    failure.status, failure.reason = response.status, _read_reason(response.body, backend) if method else ""
+        hint = " It is reachable, but temporarily unavailable."
+    failure = HttpError(f"{_describe_backend(backend)} returned HTTP {response.status}{quote}.{hint}")
+    failure.status, failure.reason = response.status, reason
     raise failure

@@ -16,7 +16,7 @@ from functools import reduce
 from typing import Any, NamedTuple
 from urllib.parse import quote, unquote, urlencode
 
-from ..base.errors import LogsError, ResponseTooLargeError
+from ..base.errors import HttpError, LogsError, ResponseTooLargeError
 from ..base.untrusted import DataError, check_types
 from ..logs.backends import Backend, call_api, validate_backend
 from ..logs.search_queries import MESSAGE_FIELDS
@@ -28,7 +28,9 @@ FILE_TYPES = (AUDIT_FILE, "file")
 TYPES = (*FILE_TYPES, "loki", "opensearch", "elasticsearch")
 MAX_SOURCES = 32
 PAGE = 2000
-"""Lines per request. A page that exceeds the size limit of a response is requested again in smaller parts."""
+"""Lines per request. A page that exceeds a limit is requested again in smaller parts."""
+PAUSES = (0.5, 1.0, 2.0, 4.0)
+"""Seconds before each retry of a request to an overloaded backend. The sum fits the time limit of the canary."""
 DAY = 86_400
 
 _PARSED_FIELDS = (
@@ -117,17 +119,21 @@ def build_sources(options: Sequence[Mapping[str, Any]]) -> list[Source]:
 def _read_loki(backend: Backend, start: float, end: float, _report: Report, words: Sequence[str]) -> Iterator[str]:
     selector = backend.query or '{job="fluent-bit"}'
     query = f"{selector} |~ `{'|'.join(words)}`" if words else f"{selector} |= `operation`"
-    position, last, limit = int(start * 1e9), int(end * 1e9), PAGE
+    position, last, limit, ceiling = int(start * 1e9), int(end * 1e9), PAGE, PAGE
     seen: set[str] = set()
     while position < last:
-        # Loki limits the time range of a query.
-        stop = min(last, position + DAY * 10**9)
+        # Loki limits the time range of a query and the bytes that it reads, so a smaller page also has a shorter range.
+        stop = min(last, position + DAY * 10**9 * limit // PAGE)
         parameters = {"query": query, "start": position, "end": stop, "direction": "forward", "limit": limit}
         try:
-            response = call_api(backend, "GET", f"/loki/api/v1/query_range?{urlencode(parameters)}")
-        except ResponseTooLargeError:
-            if not (limit := limit // 4):
+            response = call_api(backend, "GET", f"/loki/api/v1/query_range?{urlencode(parameters)}", pauses=PAUSES)
+        except (HttpError, ResponseTooLargeError) as error:
+            # 400: a limit such as max_entries_limit_per_query. 413 and 500: the size of a response or a gRPC message.
+            status = error.status if isinstance(error, HttpError) else 413
+            if status not in (400, 413, 500) or limit < 4:
                 raise
+            limit //= 2
+            ceiling = limit if status == 400 else ceiling
             continue
         check_types(response, _STREAMS)
         rows = [(int(row[0]), str(row[1])) for stream in response["data"]["result"] for row in stream["values"]]
@@ -137,9 +143,10 @@ def _read_loki(backend: Backend, start: float, end: float, _report: Report, word
             position, seen = stop, set()
         elif newest > position:
             # More lines can have the last timestamp of a page, so the next page starts with that timestamp.
-            position, seen, limit = newest, {line for stamp, line in rows if stamp == newest}, min(PAGE, 2 * limit)
+            position, seen = newest, {line for stamp, line in rows if stamp == newest}
         else:
             raise LogsError(f"{backend.name} has more than {limit} lines with one timestamp. The rest was not read.")
+        limit = min(ceiling, 2 * limit)
 
 
 def _read_search(backend: Backend, start: float, end: float, report: Report, words: Sequence[str]) -> Iterator[Record]:
@@ -149,7 +156,7 @@ def _read_search(backend: Backend, start: float, end: float, report: Report, wor
     times = {"range": {"@timestamp": {"gte": int(start * 1000), "lte": int(end * 1000), "format": "epoch_millis"}}}
     query = {"bool": {"filter": [times, {"bool": {"should": alternatives}}]}}
     path = f"/{quote(backend.query or '_all', safe='*,-_')}/_search?scroll=5m"
-    page, scroll = call_api(backend, "POST", path, {"size": PAGE // 2, "sort": ["_doc"], "query": query}), None
+    page, scroll = call_api(backend, "POST", path, {"size": PAGE // 2, "sort": ["_doc"], "query": query}, PAUSES), None
     try:
         while True:
             check_types(page, _HITS)
@@ -159,7 +166,7 @@ def _read_search(backend: Backend, start: float, end: float, report: Report, wor
             if not hits:
                 return
             yield from (hit["_source"] for hit in hits)
-            page = call_api(backend, "POST", "/_search/scroll", {"scroll": "5m", "scroll_id": scroll})
+            page = call_api(backend, "POST", "/_search/scroll", {"scroll": "5m", "scroll_id": scroll}, PAUSES)
     finally:
         with suppress(LogsError):
             if scroll:

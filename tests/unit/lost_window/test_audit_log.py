@@ -136,7 +136,7 @@ def test_one_backend_cannot_be_two_sources() -> None:
 
 
 def simulate_loki(monkeypatch: pytest.MonkeyPatch, rows: list[tuple[int, str]]) -> sources.Source:
-    def query(_backend: Any, _method: str, path: str) -> Any:
+    def query(_backend: Any, _method: str, path: str, **_options: Any) -> Any:
         start, end, limit = (int(parse_qs(urlsplit(path).query)[name][0]) for name in ("start", "end", "limit"))
         found = [[str(stamp), line] for stamp, line in rows if start <= stamp < end][:limit]
         if len(found) > 600:
