@@ -111,7 +111,8 @@ argument_specs:
       fluent_bit_repository:
         description: >-
           Base URL of the package repository, as given in Fluent Bit's installation instructions. If empty, the package comes
-          from the repositories configured on the host.
+          from the repositories configured on the host. Debian, Ubuntu, AlmaLinux, Rocky Linux, CentOS and Amazon Linux get their own
+          repository. RHEL and its other rebuilds get Rocky Linux's. The role refuses other distributions.
         type: str
         default: ""
       fluent_bit_binary:

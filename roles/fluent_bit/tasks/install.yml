@@ -14,9 +14,10 @@
 - name: Fail if the role cannot add a repository on this distribution
   ansible.builtin.fail:
     msg: >-
-      Cannot add the repository on {{ ansible_facts['distribution'] }}: the role supports only apt and dnf. Nothing was changed.
+      Cannot add the repository on {{ ansible_facts['distribution'] }} {{ ansible_facts['distribution_major_version'] }}:
+      the role knows no apt or dnf repository of Fluent Bit for this distribution. Nothing was changed.
       Add the repository yourself, and set fluent_bit_repository to an empty string.
-  when: fluent_bit_repository | length > 0 and ansible_facts['os_family'] not in ['Debian', 'RedHat']
+  when: fluent_bit_repository | length > 0 and __fluent_bit_repository_directory | length == 0
 
 # Before ansible-core 2.20, deb822_repository cannot install this package itself.
 - name: Install the Python package for apt repositories
@@ -29,7 +30,7 @@
 - name: Add the package repository for apt
   ansible.builtin.deb822_repository:
     name: fluent-bit
-    uris: "{{ fluent_bit_repository }}/{{ ansible_facts['distribution'] | lower }}/{{ ansible_facts['distribution_release'] }}"
+    uris: "{{ fluent_bit_repository }}/{{ __fluent_bit_repository_directory }}/{{ ansible_facts['distribution_release'] }}"
     suites: "{{ ansible_facts['distribution_release'] }}"
     components: main
     signed_by: "{{ fluent_bit_repository }}/fluentbit.key"
@@ -42,7 +43,8 @@
   ansible.builtin.yum_repository:
     name: fluent-bit
     description: Fluent Bit
-    baseurl: "{{ fluent_bit_repository }}/rockylinux/$releasever/"
+    # The repositories have only major versions, but $releasever can be 9.4 or 2023.6.20250107.
+    baseurl: "{{ fluent_bit_repository }}/{{ __fluent_bit_repository_directory }}/{{ ansible_facts['distribution_major_version'] }}/"
     gpgcheck: true
     gpgkey: "{{ fluent_bit_repository }}/fluentbit.key"
   # This module always returns the previous file, which may contain a password.

@@ -1,5 +1,20 @@
 ---
 __fluent_bit_package: fluent-bit
+# The directories of Fluent Bit's package server, by distribution, or else by family and major version.
+# Fluent Bit has no build for RHEL. Its manual recommends Rocky Linux's, because CentOS Stream has newer libraries.
+__fluent_bit_repositories:
+  AlmaLinux: almalinux
+  Amazon: amazonlinux
+  CentOS: centos
+  Debian: debian
+  Rocky: rockylinux
+  Ubuntu: ubuntu
+  RedHat 7: centos
+  RedHat 8: rockylinux
+  RedHat 9: rockylinux
+  RedHat 10: rockylinux
+__fluent_bit_release: "{{ ansible_facts['os_family'] }} {{ ansible_facts['distribution_major_version'] }}"
+__fluent_bit_repository_directory: "{{ __fluent_bit_repositories.get(ansible_facts['distribution'], __fluent_bit_repositories.get(__fluent_bit_release, '')) }}"
 __fluent_bit_config_file: "{{ fluent_bit_config_directory }}/custodes.{{ 'yaml' if fluent_bit_format == 'yaml' else 'conf' }}"
 __fluent_bit_on_hosts: "{{ fluent_bit_manifest | length == 0 }}"
 __fluent_bit_low_ports: "{{ fluent_bit_inputs | selectattr('port', 'defined') | map(attribute='port') | map('int', 1024) | select('lt', 1024) | list }}"
