@@ -127,3 +127,18 @@ tests:
               description: Either the timer deletes the oldest dead letters, or it has not run for ten minutes and the queue can fill the disk.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letter-limit.md
               summary: The dead-letter queue of f is full, or its limit is not enforced.
+
+  - name: 'LokiDiscardingSamples: fires when Loki refuses a new stream for the first time'
+    interval: 1m
+    input_series:
+      - {series: 'loki_discarded_samples_total{job="loki", instance="l", reason="stream_limit"}', values: _x10 5x10}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: LokiDiscardingSamples}
+      - eval_time: 11m
+        alertname: LokiDiscardingSamples
+        exp_alerts:
+          - exp_labels: {severity: warning, component: loki, job: loki, instance: l, reason: stream_limit}
+            exp_annotations:
+              description: Fluent Bit retries lines that exceed a rate limit. Lines that Loki discards for another reason are missing from Loki.
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-discarding-samples.md
+              summary: Loki on l discards log lines (stream_limit).
