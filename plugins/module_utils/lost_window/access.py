@@ -65,8 +65,8 @@ def list_spellings(cluster: RestoredCluster, kind: str, scope: str) -> Iterator[
 
 def list_entities(cluster: RestoredCluster, namespace: str) -> dict[str, str]:
     """Return the names of the entities by their IDs."""
-    data = cluster.read(f"{namespace}identity/entity/id", "?list=true", {"key_info": {str: {"name": str}}}) or {}
-    return {key: info.get("name") or key for key, info in (data.get("key_info") or {}).items()}
+    entities = cluster.list_keys(f"{namespace}identity/entity/id")
+    return {key: str(info.get("name") or key) for key, info in entities.items()}
 
 
 def read_labels(cluster: RestoredCluster, target: Target) -> Optional[list[str]]:

@@ -105,10 +105,6 @@ class RestoredCluster(Cluster):
         if len(self.problems) < 20:
             self.problems[problem] = None
 
-    def list_keys(self, path: str) -> list[str]:
-        """Return the names below a path."""
-        return list((self.read(path, "?list=true", {"keys": [str]}) or {}).get("keys") or [])
-
     def find_mount(self, path: str) -> str:
         """Return the mount of a full path, or "" if the cluster has none."""
         prefixes = (path[: end + 1] for end, character in enumerate(path) if character == "/")

@@ -19,6 +19,7 @@ from ..base.times import parse_time
 from ..base.untrusted import DataError, check_types
 from ..vault.client import VaultClient
 from ..vault.fast_reads import FastReader
+from ..vault.listing import Entries, list_entries
 from ..vault.responses import invalid_response_error
 
 KV1, KV2, POLICY, ROLE, PKI_ROLE, ISSUER, MOUNT = "kv1", "kv2", "policy", "role", "pki_role", "issuer", "mount"
@@ -119,6 +120,10 @@ class Cluster:
             raise
         return dict(data or {})
 
+    def list_keys(self, path: str) -> Entries:
+        """Return the entries below a path."""
+        return list_entries(lambda name, query: self.read(name, f"?{query}"), path, self._client.connection.url)
+
     def write(self, path: str, body: Mapping[str, Any]) -> dict[str, Any]:
         """Send a POST request, and return the ``data`` of the response."""
         return dict(self._get_client().request("POST", path, json=body).get("data") or {})
@@ -133,8 +138,8 @@ class Cluster:
 
     def list_names(self, collection: Collection, directory: str) -> list[str]:
         """Return the entries of a directory. The name of a subdirectory ends with a slash."""
-        data = self.read(collection.get_api_path(directory), "?list=true", {"keys": [str]})
-        return [name for name in (data or {}).get("keys") or () if name and (collection, name) != (POLICIES, "root")]
+        names = self.list_keys(collection.get_api_path(directory))
+        return [name for name in names if name and (collection, name) != (POLICIES, "root")]
 
     def describe(self, collection: Collection, name: str) -> Optional[State]:
         """Return the state of an object, or None if it does not exist. It contains no secret."""

@@ -19,6 +19,7 @@ from typing import Any, Optional
 from ..base.durations import WHOLE_SECONDS, format_duration
 from ..base.errors import CaError, VaultApiError
 from ..base.untrusted import DataError, check_types
+from ..vault.listing import list_entries
 from .authority import NewRoot
 from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, total_lifetime
 
@@ -98,17 +99,15 @@ class VaultPki:
 
     def issuers(self) -> list[Issuer]:
         """Return all issuers of the mount in the order that Vault lists them."""
-        return [self.issuer(key) for key in self._list_issuer_ids()]
+        return [self.issuer(key) for key in self._list("issuers")]
 
-    def _list_issuer_ids(self) -> list[str]:
+    def _list(self, path: str) -> list[str]:
         try:
-            listing = self._call("LIST", "issuers")
+            return list(list_entries(lambda name, query: self._call("GET", name, params=query), path))
         except VaultApiError as error:
-            # Vault returns 404 for a mount without issuers.
             if error.status == 404:
                 return []
             raise
-        return listing.get("keys") or []
 
     def default_issuer_id(self) -> str:
         """Return the ID of the default issuer, or empty if the mount has none."""
@@ -118,7 +117,7 @@ class VaultPki:
         """See CertificateAuthority. The active issuer is the default of the mount."""
         default = self.default_issuer_id()
         rows, issuers = {}, []
-        keys = self._list_issuer_ids()
+        keys = self._list("issuers")
         for key in keys:
             try:
                 issuers.append((key, self.issuer(key)))
@@ -288,21 +287,21 @@ class VaultPki:
                 ]
             )
         references = {reference for entry in affected for reference in (entry.id, entry.name) if reference}
-        names = self._read_roles("LIST", "roles").get("keys") or []
-        return [name for name in names if self._read_roles("GET", f"roles/{name}").get("issuer_ref") in references]
+        names = self._list("roles")
+        return [name for name in names if self._read_role(name).get("issuer_ref") in references]
 
-    def _read_roles(self, method: str, path: str) -> Mapping[str, Any]:
-        """Return the data of a path, or an empty mapping if the path does not exist."""
+    def _read_role(self, name: str) -> Mapping[str, Any]:
+        """Return a role, or an empty mapping if it does not exist."""
         try:
-            return self._call(method, path)
+            return self._call("GET", f"roles/{name}")
         except VaultApiError as error:
             if error.status == 404:
                 return {}
             raise
 
-    def _call(self, method: str, path: str, body: Any = None) -> Mapping[str, Any]:
+    def _call(self, method: str, path: str, body: Any = None, **options: str) -> Mapping[str, Any]:
         try:
-            response = self._request(method, f"{self.mount}/{path}", json=body)
+            response = self._request(method, f"{self.mount}/{path}", json=body, **options)
         except VaultApiError as error:
             if error.status == 404 and "no handler for route" in str(error):
                 raise CaError(

@@ -16,6 +16,7 @@ from ..base.times import parse_time
 from ..offline.node import CLIENT_ADDRESS
 from ..vault import approle
 from ..vault.client import VaultClient
+from ..vault.listing import list_keys
 from .names import AUTH_MOUNT, CANARY, KV_MOUNT, MARK, RECOVERY, RESTORE_TEST, ROLES, SNAPSHOT, get_policy_name
 from .names import get_role_path as role_path
 
@@ -136,7 +137,7 @@ def _for_mounts(kinds: Mapping[str, str], rules: Mapping[str, Rules]) -> Rules:
 def _list(client: VaultClient, path: str) -> Optional[set[str]]:
     """Return the keys, or None if the token cannot list them."""
     try:
-        return set((approle.read_data(client, path, method="LIST") or {}).get("keys") or ())
+        return set(list_keys(client, path))
     except VaultPermissionError:
         return None
 

@@ -196,9 +196,7 @@ def _read_issuers(survey: Survey, mounts: Sequence[Mount]) -> dict[str, str] | U
     issuers = {}
     try:
         for path in (mount.path for mount in mounts if mount.type == "pki"):
-            if not survey.keys(f"{path}issuers"):
-                continue
-            listed = sanitize(survey.read(f"{path}issuers", list="true").get("key_info"), {str: {"key_id": str}})
+            listed = sanitize(survey.keys(f"{path}issuers"), {str: {"key_id": str}})
             # An issuer without a key is only an imported certificate.
             for name in (name for name, issuer in listed.items() if issuer["key_id"]):
                 issuers[str(survey.read(f"{path}issuer/{name}/json").get("certificate"))] = path

@@ -14,6 +14,7 @@ from ..base.errors import RecoveryError, VaultApiError, VaultConfigError, VaultE
 from ..vault import approle
 from ..vault.client import VaultClient
 from ..vault.generate_root import generate_root
+from ..vault.listing import list_keys
 from ..vault.operator import is_token_valid, revoke
 
 LIFETIME = "1h"
@@ -67,7 +68,7 @@ def _create_secret_id(client: VaultClient, path: str) -> dict[str, Any]:
 
 
 def _create_token(client: VaultClient, policies: Sequence[str]) -> dict[str, Any]:
-    known = (client.request("LIST", "sys/policies/acl").get("data") or {}).get("keys") or []
+    known = list_keys(client, "sys/policies/acl")
     # If no policies are given, the token would inherit the root policy.
     if not policies or set(policies) - set(known):
         raise VaultConfigError(f"Cannot create a token with the policies {list(policies)}. Use: {', '.join(known)}.")

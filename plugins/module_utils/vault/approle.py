@@ -85,12 +85,10 @@ def _call(client: VaultClient, method: str, path: str, body: Any = None, require
     return data
 
 
-def read_data(
-    client: VaultClient, path: str, body: Any = None, required: str = "", method: str = "GET"
-) -> Optional[dict[str, Any]]:
+def read_data(client: VaultClient, path: str, body: Any = None, required: str = "") -> Optional[dict[str, Any]]:
     """Return the ``data`` of a path, or None if it does not exist. A lookup has a `body`. Raises VaultError."""
     try:
-        return _call(client, "POST" if body else method, path, body, required)
+        return _call(client, "POST" if body else "GET", path, body, required)
     except VaultApiError as error:
         if error.status == 404:
             return None

@@ -10,9 +10,8 @@ from dataclasses import replace
 from typing import Any
 
 from ..base.errors import VaultApiError, VaultUnreachableError
-from ..base.untrusted import DataError, check_types
 from .client import VaultClient
-from .responses import invalid_response_error
+from .listing import Entries, list_entries
 
 
 class Survey:
@@ -37,18 +36,10 @@ class Survey:
         """Return the ``data`` of a POST request."""
         return self._request("POST", path, json=body)
 
-    def keys(self, path: str) -> list[str]:
+    def keys(self, path: str) -> Entries:
         """Return the entries below a path."""
-        try:
-            data = self.read(path, list="true")
-            check_types(data, {"keys": [str]})
-            return list(data.get("keys") or [])
-        except DataError as error:
-            raise invalid_response_error("LIST", path, self._client.connection.url, error) from error
-        except VaultApiError as error:
-            if error.status == 404 and not error.errors:
-                return []
-            raise
+        url = self._client.connection.url
+        return list_entries(lambda name, query: self._request("GET", name, params=query), path, url)
 
     def mounts(self) -> list[dict[str, Any]]:
         """Return all secrets engines and auth methods, each with its full ``path``."""

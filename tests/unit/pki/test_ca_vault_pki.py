@@ -46,7 +46,7 @@ class FakePkiMount:
             "revoked": False,
         }
 
-    def __call__(self, method, path, json=None):
+    def __call__(self, method, path, json=None, params=""):
         path = path.removeprefix("pki/")
         if method == "POST":
             self.posts.append((path, json))
@@ -56,7 +56,7 @@ class FakePkiMount:
             raise VaultApiError("Not found", 404)
         if path.startswith("roles"):
             return {"data": {"keys": list(self.roles)} if path == "roles" else {"issuer_ref": self.roles[path[6:]]}}
-        if method == "LIST":
+        if "list=true" in params:
             return {"data": {"keys": list(self.issuers)}}
         if path == "config/issuers":
             if method == "POST" and self.stores_default:
