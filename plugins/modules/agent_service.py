@@ -180,6 +180,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rollout import summarize_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
 
 # Tests replace the root directory.
 ROOT = "/"
@@ -220,7 +221,7 @@ def main() -> None:
         installer = service.Service(desired, run, ROOT, check_mode=module.check_mode)
         absent = options["state"] == "absent"
         result = installer.uninstall(purge=options["purge"]) if absent else installer.install(verify=options["verify"])
-        for warning in result.warnings:
+        for warning in (*result.warnings, *(() if absent else list_warnings(options["config"]))):
             module.warn(warning)
         changed = {"changed": bool(result.changes), "changes": result.changes, "diff": result.diff, "ran": result.ran}
         return {**changed, **summarize_report(result.report)}

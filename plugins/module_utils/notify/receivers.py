@@ -16,7 +16,7 @@ from __future__ import annotations
 import hashlib
 import json
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
 from ..base.durations import SECONDS
@@ -270,3 +270,9 @@ def _truncate(text: str, max_length: int) -> str:
 def _encode(payload: Any) -> bytes:
     """Encode as JSON in UTF-8. Replace lone surrogates, which strict receivers reject."""
     return json.dumps(payload, ensure_ascii=False).encode("utf-8", "replace")
+
+
+def list_warnings(config: Mapping[str, Any]) -> list[str]:
+    """Return the warnings about the destinations in the valid configuration of an agent command."""
+    destinations = (config.get("delivery") or {}).get("destinations") or ()
+    return [f"{one.get('name')}: {WARNINGS[one['type']]}" for one in destinations if one.get("type") in WARNINGS]

@@ -10,7 +10,6 @@ these options. Its messages quote no value, because a URL may contain a secret.
 from __future__ import annotations
 
 import ast
-import json
 import os
 import re
 import shlex
@@ -21,6 +20,7 @@ from urllib.parse import unquote
 
 from ..base.durations import DAYS, HOURS, WHOLE_DAYS, WHOLE_SECONDS
 from ..base.errors import StoreError
+from ..base.untrusted import load_json
 from ..snapshot.names import is_in_date_folder, is_snapshot_name
 
 TIMEOUT = 60
@@ -240,7 +240,7 @@ def _naming(name: str) -> Iterator[None]:
 
 
 def _load(text: str) -> Any:
-    for load in (json.loads, ast.literal_eval):
+    for load in (load_json, ast.literal_eval):
         with suppress(ValueError, SyntaxError, TypeError):
             return load(text)
     return None

@@ -17,13 +17,3 @@
     state: "{{ host_detection_state }}"
     purge: "{{ host_detection_purge }}"
   register: __host_detection_result
-
-- name: Warn that Opsgenie ends
-  ansible.builtin.debug:
-    msg: >-
-      WARNING: Atlassian turns off Opsgenie and its API on 2027-04-05. Migrate to Jira Service Management, and change
-      the type of the destination in host_detection_delivery to jsm.
-  when:
-    - host_detection_state == 'present'
-    - >-
-      'opsgenie' in host_detection_delivery.destinations | default([], true) | map(attribute='type', default='') | list

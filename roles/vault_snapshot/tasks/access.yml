@@ -140,9 +140,10 @@
 - name: Warn if the secret ID never expires
   ansible.builtin.debug:
     msg: >-
-      WARNING: The secret ID of this host never expires, because only a run of this role can replace it.
+      WARNING: The secret IDs of the agents never expire, because only a run of this role can replace them.
       If you run the role on a schedule, set vault_snapshot_secret_id_ttl to at least three times the interval.
   when: __vault_snapshot_creates_approle and vault_snapshot_secret_id_ttl | custodes.security_dr.duration('vault_snapshot_secret_id_ttl', whole=true) == 0
+  run_once: true
 
 - name: Show when the secret ID expires
   ansible.builtin.debug:

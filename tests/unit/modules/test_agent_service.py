@@ -66,6 +66,14 @@ def test_hides_webhook_secrets_but_not_findings(run: Runner, host: FakeHost) -> 
     assert result["findings"][0]["rule"] == "baseline.written", "the name of a destination is not a secret"
 
 
+@pytest.mark.parametrize(("kind", "count"), [("opsgenie", 1), ("jsm", 0)])
+def test_warns_that_opsgenie_ends(run, monkeypatch, kind, count):
+    warnings = []
+    monkeypatch.setattr(AnsibleModule, "warn", lambda _self, text: warnings.append(text))
+    run(config={"delivery": {"destinations": [{"name": "pager", "type": kind, "token": "t0ken"}]}})
+    assert sum("pager" in text and "jsm" in text for text in warnings) == count
+
+
 def test_does_not_log_secrets_on_the_host(run: Runner, monkeypatch: pytest.MonkeyPatch, host: FakeHost) -> None:
     log_calls: list[Any] = []
     monkeypatch.setattr(AnsibleModule, "log", lambda _module, msg, log_args=None: log_calls.append((msg, log_args)))
