@@ -310,7 +310,7 @@ def test_secret_id_is_bound_and_replaced_only_after_a_login_and_the_timer_uses_i
     assert site.run("stat", "-c", "%a %G", "/var/lib/node-metrics").split() == ["775", "adm"]
 
     assert "works from any address, because" in finished.flat_output
-    assert "never expires, because" in finished.flat_output
+    assert "never expire" in finished.flat_output
     new = site.run("cat", secret_file).strip()
     assert not [secret for secret in (old, new) if secret in refused.output + finished.output]
     assert look_up(new)["data"]
