@@ -41,7 +41,8 @@ options:
     type: str
   token:
     description:
-      - API key with read permission. For V(webhook) and V(jsm), a bearer token.
+      - API key with read permission. For V(webhook), a bearer token.
+      - For V(jsm), C(EMAIL:TOKEN) with an Atlassian API token and the address of its account, or an OAuth access token.
     type: str
   marker:
     description:
@@ -111,6 +112,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.redactio
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import (
     API,
+    OPSGENIE_ENDS,
     PAGE_SIZE,
     Receiver,
     build_auth_headers,
@@ -146,6 +148,8 @@ def _wait_for_alert(module: SecurityDrModule) -> dict[str, Any]:
         )
     if kind == "webhook" and options["acknowledged"]:
         raise AlertingError("The webhook type does not report acknowledgements. Remove the acknowledged option.")
+    if kind == "opsgenie":
+        module.warn(OPSGENIE_ENDS)
     login = (options["url_username"] or "", options["url_password"] or "")
     auth_headers = build_auth_headers(kind, options["token"] or "")
     http = Http(url, options["ca_cert"] or "", *login, options["timeout"], f"The {kind}", auth_headers)

@@ -76,7 +76,7 @@ options:
         description: Address of the API. Only V(pagerduty) and V(opsgenie) have a default.
         type: str
       token:
-        description: Token that can read alerts.
+        description: Token that can read alerts. For V(jsm), C(EMAIL:TOKEN) or an OAuth access token.
         type: str
       ca_cert:
         description: CA certificates for the API. Defaults to the system trust store.

@@ -88,6 +88,21 @@ options:
     type: list
     elements: str
     default: []
+  components:
+    description:
+      - Components of the role C(monitoring_rules) to check after the reload, such as V(prometheus) and V(vault). The
+        module warns if Prometheus lacks the targets or the series that their rules read. This check never fails.
+      - The module waits up to 20 seconds for the first scrapes. Check mode skips the check if a reload is needed.
+    type: list
+    elements: str
+    default: []
+    version_added: 1.1.0
+  job_names:
+    description:
+      - Your job names for O(components), by the job names in the rules. A value is one name or a list.
+    type: dict
+    default: {}
+    version_added: 1.1.0
   timeout:
     description:
       - Maximum time in seconds for one request, and for the reload.
@@ -123,6 +138,7 @@ from pathlib import Path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.coverage import describe_gaps
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import (
     Http,
     Prometheus,
@@ -142,6 +158,8 @@ SPEC = {
     "service": {"type": "str", "default": "prometheus"},
     "jobs": {"type": "list", "elements": "str", "default": []},
     "cluster_jobs": {"type": "list", "elements": "str", "default": []},
+    "components": {"type": "list", "elements": "str", "default": []},
+    "job_names": {"type": "dict", "default": {}},
     "timeout": {"type": SECONDS, "default": 30.0},
 }
 SLOW_SECONDS = 10.0
@@ -175,6 +193,9 @@ def reload_if_needed(module: SecurityDrModule) -> dict[str, object]:
         trigger = server.reload if options["method"] == "http" else lambda: reload_with_systemd(module)
         attempt.trigger_and_wait(trigger, time.time, time.sleep, options["timeout"])
         for warning in attempt.list_warnings():
+            module.warn(warning)
+    if options["components"] and not (needed and module.check_mode):
+        for warning in describe_gaps(server, options["components"], options["job_names"]):
             module.warn(warning)
     slow = {job: seconds for job, seconds in server.find_slow_scrapes(SLOW_SECONDS).items() if job in options["jobs"]}
     for job, interval in slow.items():

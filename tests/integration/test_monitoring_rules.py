@@ -138,6 +138,7 @@ def secondary(site: Site) -> Site:
     result = site.converge(monitoring_rules_dashboard_directory=str(site.rules.with_name("grafana")))
     assert result.rc == 0, result.output
     assert result.flat_output.count("HostClockSkew can take 335 s") == 1
+    assert "no target of the job prom.main" in result.flat_output
     return site
 
 
@@ -307,7 +308,7 @@ def make_configure_playbook(site: Site, directory: Path) -> Playbook:
         "monitoring_rules_components": ["alertmanager", "vault", "fluent_bit", "loki", "certificates"],
         "monitoring_rules_targets": {"prometheus": ["a:9090", "b:9090"], "fluent-bit": ["h:2020"]},
         "monitoring_rules_alertmanagers": ["a:9093"],
-        "monitoring_rules_config": {"global": {"external_labels": {"region": "eu"}}},
+        "monitoring_rules_config": {"global": {"external_labels": {"region": "eu", "replica": "a"}}},
         "__monitoring_rules_config_file": str(directory / "prometheus.yml"),
     }
     return replace(site.playbook, variables=variables, name=str(play))
@@ -385,7 +386,10 @@ def test_link_that_appears_after_the_check_is_refused(site: Site, tmp_path: Path
 
 def test_packaged_prometheus_gets_a_complete_configuration(rendered: Path) -> None:
     config = yaml.safe_load((rendered / "prometheus.yml").read_text())
-    assert config["global"]["external_labels"] == {"region": "eu"}
+    assert config["global"]["external_labels"] == {"region": "eu", "replica": "a"}
+    assert config["alerting"]["alert_relabel_configs"] == [
+        {"action": "labeldrop", "regex": "prometheus_replica|__replica__|replica"}
+    ]
     assert config["rule_files"] == [f"{rendered}/rules/*.yml"]
     assert config["alerting"]["alertmanagers"] == [{"static_configs": [{"targets": ["a:9093"]}]}]
     assert {job["job_name"]: job.get("metrics_path") for job in config["scrape_configs"]} == {

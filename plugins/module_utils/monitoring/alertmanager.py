@@ -21,6 +21,7 @@ from ..base.redaction import looks_like_token
 from ..base.secret_values import clean_secret
 from .alertmanager_own import (
     HEARTBEAT_ALERTS,
+    INFO_INHIBITOR,
     build_test_routes,
     check_heartbeat_receivers,
     guard_inhibit_rule,
@@ -28,6 +29,8 @@ from .alertmanager_own import (
     list_integrations,
     resolve_own_config,
 )
+from .alertmanager_templates import OPSGENIE, PAGERDUTY, SLACK
+from .alerts import API, OPSGENIE_ENDS
 from .earlier_names import match_both_names
 
 NULL_RECEIVER = "null"
@@ -35,6 +38,23 @@ JSM = "https://api.atlassian.com/jsm/ops/integration/"
 """Jira Service Management serves an Opsgenie-compatible API at this base URL."""
 GROUP_BY = {"critical": ["..."], "warning": ["alertname", "cluster", "namespace", "instance"]}
 """Critical alerts are not grouped, because an alert that joins an existing group has to wait for group_interval."""
+GROUP_REPLICAS_BY = (
+    *("alertname", "severity", "prometheus", "cluster", "env", "environment", "region", "datacenter", "team"),
+    *("namespace", "exported_namespace", "job", "instance", "service", "node", "pod", "container", "name"),
+    *("alertmanager", "backend", "destination", "device", "filepath", "integration", "mountpoint", "part"),
+    *(
+        "persistentvolumeclaim",
+        "reason",
+        "route",
+        "rule",
+        "rule_group",
+        "secret_key",
+        "secret_name",
+        "secret_namespace",
+    ),
+    *("status", "tenant", "vault"),
+)
+"""Replaces "..." for alerts with a prometheus_replica label. Alertmanager cannot group by all labels except one."""
 GROUP_WAIT = {"critical": "10s", "warning": "10s"}
 """This delay counts toward the two-minute budget between a fault and its notification."""
 REPEAT_INTERVAL = {"critical": "1h", "warning": "12h"}
@@ -129,6 +149,10 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
     own = resolve_own_config(options.get("config") or {}, secrets.resolve)
     receivers = [_build_receiver(name, settings, secrets) for name, settings in options["receivers"].items()]
     kinds = {name: settings["type"] for name, settings in options["receivers"].items()}
+    if "opsgenie.default.description" in str(options.get("templates")):
+        # The operator's own template takes precedence.
+        for section in (section for receiver in receivers for section in receiver.get("opsgenie_configs", [])):
+            del section["description"]
     for receiver in own.get("receivers", []):
         name, integrations = receiver["name"], list_integrations(receiver)
         if name in kinds or (name == NULL_RECEIVER and integrations):
@@ -185,15 +209,40 @@ def _build_routes(options: Mapping[str, Any], own_route: Optional[Mapping[str, A
     muted = options.get("mute_time_intervals") or {}
     routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
     routes += [match_both_names(guard_route(own_route))] if own_route else []
-    # Discard heartbeats here. Otherwise, the routes below would send them to the other receivers.
-    routes.append({"matchers": [f'alertname=~"{"|".join(HEARTBEAT_ALERTS)}"'], "receiver": NULL_RECEIVER})
+    # Discard the alerts that are not meant for people. Otherwise, the routes below would send them on.
+    discarded = "|".join((*HEARTBEAT_ALERTS, INFO_INHIBITOR))
+    routes.append({"matchers": [f'alertname=~"{discarded}"'], "receiver": NULL_RECEIVER})
     timing = _build_timing("critical", muted.get("critical"))
+    timing["routes"] = [_build_replica_route(timing)]
     routes += [_build_route(name, 'severity="critical"', timing) for name in options["critical"]]
     timing = _build_timing("warning", muted.get("default"))
     # Alerts without a cluster may come from different clusters, so they must not share a notification. A child route
     # does not inherit time intervals.
-    timing["routes"] = [{**timing, "matchers": ['cluster=""'], "group_by": ["..."]}]
+    timing["routes"] = [
+        _build_replica_route(timing, 'cluster=""'),
+        {**timing, "matchers": ['cluster=""'], "group_by": ["..."]},
+    ]
     return routes + [_build_route(name, 'severity!="critical"', timing) for name in options["default"]]
+
+
+def _build_replica_route(timing: Mapping[str, Any], *matchers: str) -> dict[str, Any]:
+    """Return a child route that puts the same alert from several Prometheus replicas into one notification."""
+    return {**timing, "matchers": [*matchers, 'prometheus_replica!=""'], "group_by": list(GROUP_REPLICAS_BY)}
+
+
+def describe_opsgenie_use(config: Mapping[str, Any]) -> Optional[str]:
+    """Return a warning if a receiver in the built configuration sends alerts or heartbeats to Opsgenie."""
+    default = config.get("global", {}).get("opsgenie_api_url") or API["opsgenie"]
+    names = [
+        receiver["name"]
+        for receiver in config["receivers"]
+        for key, option, fallback in (("opsgenie_configs", "api_url", default), ("webhook_configs", "url", ""))
+        if isinstance(receiver.get(key), list)
+        for section in receiver[key]
+        if isinstance(section, Mapping)
+        and re.match(r"https?://[\w.]+\.opsgenie\.com([:/]|$)", str(section.get(option) or fallback))
+    ]
+    return f"These receivers use Opsgenie: {', '.join(dict.fromkeys(names))}. {OPSGENIE_ENDS}" if names else None
 
 
 def read_minor_version(read_version: Callable[[], str]) -> Optional[int]:
@@ -351,18 +400,17 @@ def _build_heartbeat(owner: str, options: Mapping[str, Any], secrets: Secrets) -
 
 def _build_slack(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     channel = {"channel": options["channel"]} if "channel" in options else {}
-    text = "{{ range .Alerts }}{{ .Annotations.summary }} {{ .Annotations.runbook_url }}\n{{ end }}"
     _validate_http_url(owner, secrets.value(options["url_secret"], owner), options["url_secret"])
-    return {"api_url_file": secrets.file(options["url_secret"], owner), "send_resolved": True, "text": text, **channel}
+    return {"api_url_file": secrets.file(options["url_secret"], owner), "send_resolved": True, **SLACK, **channel}
 
 
 def _build_pagerduty(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
-    return {"routing_key_file": secrets.file(options["key_secret"], owner), "send_resolved": True}
+    return {"routing_key_file": secrets.file(options["key_secret"], owner), "send_resolved": True, **PAGERDUTY}
 
 
 def _build_opsgenie(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     address = {"api_url": _validate_http_url(owner, options["api_url"], "api_url")} if "api_url" in options else {}
-    return {"api_key_file": secrets.file(options["key_secret"], owner), "send_resolved": True, **address}
+    return {"api_key_file": secrets.file(options["key_secret"], owner), "send_resolved": True, **OPSGENIE, **address}
 
 
 def _build_jsm(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:

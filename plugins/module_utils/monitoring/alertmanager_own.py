@@ -35,6 +35,8 @@ ADDED_IN = {"msteams": 26, "msteamsv2": 28, "jira": 28, "rocketchat": 28, "incid
 """The minor version that added each receiver type. Alertmanager 0.25 has all other types."""
 HEARTBEAT_ALERTS = ("Watchdog", "DeadMansSwitch")
 """The usual names of an alert that always fires."""
+INFO_INHIBITOR = "InfoInhibitor"
+"""An alert of kube-prometheus that exists only to inhibit other alerts."""
 TEST_LABEL = "delivery_test"
 """The label that routes the alert of a delivery test to one receiver."""
 TEST_SECONDS = 15
@@ -189,9 +191,14 @@ def check_heartbeat_receivers(options: Mapping[str, Any], own_route: Mapping[str
 
 
 def guard_route(route: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the operator's routing tree as a branch that consumes no alert, and gets Watchdog only if it asks."""
-    wants_watchdog = any(re.search(r"alertname=~?[^,]*?\bWatchdog\b", matchers) for _name, matchers in _walk(route))
-    return {**_add_matchers(route, "matchers", [] if wants_watchdog else ['alertname!="Watchdog"']), "continue": True}
+    """Return the operator's tree as a branch that consumes no alert. It gets Watchdog and InfoInhibitor if it asks."""
+    used = [matchers for _name, matchers in _walk(route)]
+    unwanted = [
+        f'alertname!="{name}"'
+        for name in ("Watchdog", INFO_INHIBITOR)
+        if not any(re.search(rf"alertname=~?[^,]*?\b{name}\b", matchers) for matchers in used)
+    ]
+    return {**_add_matchers(route, "matchers", unwanted), "continue": True}
 
 
 def _list_restrictions(rule: Mapping[str, Any]) -> list[str]:

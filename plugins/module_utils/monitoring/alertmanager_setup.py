@@ -14,7 +14,13 @@ from typing import Any
 from ..base.errors import AlertingError
 from ..base.install import build_diff
 from ..base.owned_files import Change
-from .alertmanager import Secrets, build_alertmanager_config, describe_exposed_urls, read_minor_version
+from .alertmanager import (
+    Secrets,
+    build_alertmanager_config,
+    describe_exposed_urls,
+    describe_opsgenie_use,
+    read_minor_version,
+)
 from .alertmanager_files import AlertmanagerServer, ConfigFiles, format_for_diff, serialize_config
 from .alertmanager_own import check_own_values, check_receiver_types, describe_exposed_secrets, describe_narrowed_rules
 
@@ -60,6 +66,8 @@ def _plan_install(
     for text in (*describe_exposed_secrets(options["config"], minor), *describe_narrowed_rules(options["config"])):
         warn(text)
     if warning := describe_exposed_urls(options["receivers"], read_version, own_receivers):
+        warn(warning)
+    if warning := describe_opsgenie_use(config):
         warn(warning)
     for name, text in options["templates"].items():
         if not isinstance(text, str):

@@ -18,6 +18,7 @@ from urllib.parse import quote, urlencode
 from ..base.errors import AlertingError
 from ..base.times import format_exact_time
 from ..base.untrusted import DataError, check_types, check_value_count, load_json, sanitize
+from ..net.http_api import basic_login
 from .prometheus import Response
 
 Send = Callable[..., Response]
@@ -34,6 +35,10 @@ API = {
     "opsgenie": "https://api.opsgenie.com",
 }
 """Default API address by receiver type. Opsgenie's EU region is https://api.eu.opsgenie.com."""
+OPSGENIE_ENDS = (
+    "Atlassian shuts down Opsgenie and its API on 2027-04-05. Move to Jira Service Management: use the type jsm, and "
+    "its URL for a heartbeat."
+)
 RECEIVERS = ("webhook", "pagerduty", "opsgenie", "jsm")
 _ALERT = {"labels": {str: str}, "annotations": {str: str}, "startsAt": str}
 
@@ -161,6 +166,9 @@ def build_auth_headers(kind: str, token: str) -> dict[str, str]:
         return {}
     if kind == "pagerduty":
         return {"Authorization": f"Token token={token}", "Accept": "application/vnd.pagerduty+json;version=2"}
+    if kind == "jsm" and ":" in token:
+        # An Atlassian API token works only as EMAIL:TOKEN. A bearer token cannot contain a colon.
+        return basic_login(*token.split(":", 1))
     return {"Authorization": f"{'GenieKey' if kind == 'opsgenie' else 'Bearer'} {token}"}
 
 

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import re
 import ssl
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
@@ -39,7 +40,11 @@ _RULE = {
 _MAX_NAMED_TARGETS = 10
 _DATA = {
     "groups": [{"file": str, "rules": [_RULE]}],
-    "activeTargets": [{"labels": {str: str}, "scrapeInterval": str}],
+    "activeTargets": [
+        {"labels": {str: str}, "scrapeInterval": str, "scrapePool": str, "lastError": str, "lastScrape": str}
+    ],
+    "result": [{"metric": {str: str}}],
+    "yaml": str,
     "reloadConfigSuccess": bool,
 }
 """Types of the fields that the client uses from the ``data`` of API responses."""
@@ -147,6 +152,17 @@ class ConfigStatus:
     rules: dict[str, list[Rule]] = field(default_factory=dict)
 
 
+@dataclass(frozen=True)
+class Target:
+    """An active scrape target. `pool` is its job_name. `error` and `scraped_at` describe its last scrape."""
+
+    job: str
+    instance: str
+    pool: str
+    error: str
+    scraped_at: float
+
+
 class Prometheus:
     """A client for one Prometheus server.
 
@@ -216,6 +232,19 @@ class Prometheus:
         }
         return {job: seconds for job, seconds in intervals.items() if seconds > max_interval}
 
+    def get_config_text(self) -> str:
+        """Return the loaded configuration as YAML. Raises AlertingError."""
+        return str(self._get("/api/v1/status/config").get("yaml") or "")
+
+    def list_targets(self) -> list[Target]:
+        """Return the active targets. Raises AlertingError."""
+        return list(map(_parse_target, self._get("/api/v1/targets?state=active").get("activeTargets") or []))
+
+    def find_instances(self, expression: str) -> set[tuple[str, str]]:
+        """Return the job and the instance of the series that an expression selects now. Raises AlertingError."""
+        data = self._get("/api/v1/query?" + urlencode({"query": f"count by (job, instance) ({expression})"}))
+        return {_identify(row.get("metric") or {}) for row in data.get("result") or []}
+
     def reload(self) -> None:
         """Reload Prometheus over HTTP. Raises AlertingError if it rejects the request or the configuration."""
         status, body = self._http("POST", "/-/reload")
@@ -272,6 +301,17 @@ def _parse_rule(rule: Mapping[str, Any]) -> Rule:
         get_texts("labels"),
         get_texts("annotations"),
     )
+
+
+def _identify(labels: Mapping[str, str]) -> tuple[str, str]:
+    return labels.get("job") or "", labels.get("instance") or ""
+
+
+def _parse_target(target: Mapping[str, Any]) -> Target:
+    # The error can quote the URL, whose parameters may contain a secret.
+    error = re.sub(r'\?[^\s"]+', "", target.get("lastError") or "")
+    scraped_at = _parse_timestamp(target.get("lastScrape")) or 0
+    return Target(*_identify(target.get("labels") or {}), target.get("scrapePool") or "", error, scraped_at)
 
 
 def _parse_timestamp(text: str | None) -> float | None:

@@ -16,6 +16,7 @@
   module_defaults:
     custodes.security_dr.prometheus_reload: >-
       {{ __monitoring_rules_reload | combine({'force': __monitoring_rules_files_changed,
+      'components': __monitoring_rules_checked_components, 'job_names': monitoring_rules_jobs,
       'contents': dict(__monitoring_rules_customized.groups | groupby('name') | map('list'))}) }}
   when: not (ansible_check_mode and monitoring_rules_install | bool)
   vars:

@@ -34,6 +34,7 @@ __monitoring_rules_enabled_groups: >-
 __monitoring_rules_obsolete_paths: >-
   {{ __monitoring_rules_paths | reject('in', __monitoring_rules_enabled_groups | map('regex_replace', '^(.*)$', monitoring_rules_directory ~ '/\1.yml')) }}
 __monitoring_rules_present: "{{ monitoring_rules_state == 'present' }}"
+__monitoring_rules_checked_components: "{{ (['prometheus'] + monitoring_rules_components) if __monitoring_rules_present else [] }}"
 __monitoring_rules_paths: >-
   {{ __monitoring_rules_sources.keys() | map('regex_replace', '^(.*)$', monitoring_rules_directory ~ '/\1.yml') | list }}
 __monitoring_rules_other_files: >-
@@ -69,10 +70,16 @@ __monitoring_rules_base_config:
     evaluation_interval: 10s
   rule_files: ["{{ monitoring_rules_directory }}/*.yml"]
   alerting:
+    # Alertmanager deduplicates the alerts of two replicas only if all their labels are equal.
+    alert_relabel_configs:
+      - {action: labeldrop, regex: "{{ __monitoring_rules_replica_labels | join('|') }}"}
     alertmanagers:
       - static_configs:
           - targets: "{{ monitoring_rules_alertmanagers }}"
   scrape_configs: "{{ __monitoring_rules_own_scrape_configs }}"
+# Unless it is an external label, `replica` describes a target, such as a database.
+__monitoring_rules_replica_labels: >-
+  {{ ['prometheus_replica', '__replica__'] + monitoring_rules_config.global.external_labels | default({}, true) | intersect(['replica']) }}
 # The two-minute objective for alert delivery depends on these intervals.
 __monitoring_rules_scrape_interval: 10s
 __monitoring_rules_scrape_timeout: 5s

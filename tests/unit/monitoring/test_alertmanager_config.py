@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     JSM,
     Secrets,
     build_alertmanager_config,
+    describe_opsgenie_use,
 )
 
 RECEIVERS = {
@@ -69,7 +70,7 @@ def test_critical_alerts_go_to_all_named_receivers_in_time() -> None:
 def test_watchdog_goes_to_the_heartbeat_receiver_only() -> None:
     first, second, *others = without_test_routes(build())
     assert (first["receiver"], first["group_interval"], first["continue"]) == ("beat", "30s", True)
-    assert second == {"matchers": ['alertname=~"Watchdog|DeadMansSwitch"'], "receiver": "null"}
+    assert second == {"matchers": ['alertname=~"Watchdog|DeadMansSwitch|InfoInhibitor"'], "receiver": "null"}
     assert all("Watchdog" not in json.dumps(route) for route in others)
     assert index_receivers(build())["beat"] == {"url": "https://hc.example.com/ping", "send_resolved": False}
 
@@ -82,7 +83,7 @@ def test_each_prometheus_can_have_its_own_heartbeat() -> None:
     )
     assert (first["receiver"], first["matchers"]) == ("mon-1", ['alertname="Watchdog"', 'prometheus="mon-1"'])
     assert second["matchers"] == ['alertname="Watchdog"', r'prometheus="mon\"2"']
-    assert null["matchers"] == ['alertname=~"Watchdog|DeadMansSwitch"']
+    assert null["matchers"] == ['alertname=~"Watchdog|DeadMansSwitch|InfoInhibitor"']
 
 
 def test_a_heartbeat_is_repeated_every_minute() -> None:
@@ -215,3 +216,24 @@ def test_invalid_options_are_refused(changed: dict[str, Any], message: str) -> N
     with pytest.raises(AlertingError, match=message) as caught:
         build(Secrets({**SECRETS, "empty": " ", "lines": "a\nb"}, "/secrets"), **changed)
     assert not any(value in str(caught.value) for value in SECRETS.values())
+
+
+@pytest.mark.parametrize(
+    ("changed", "warns"),
+    [
+        ({}, False),
+        (with_receiver(type="opsgenie", key_secret="pd"), True),
+        (with_receiver(type="opsgenie", key_secret="pd", api_url="https://api.eu.opsgenie.com"), True),
+        (with_receiver(type="opsgenie", key_secret="pd", api_url=JSM), False),
+        (with_receiver(type="heartbeat", url="https://api.opsgenie.com/v2/heartbeats/a/ping"), True),
+        ({"config": {"receivers": [{"name": "x", "opsgenie_configs": [{}]}]}}, True),
+    ],
+)
+def test_the_end_of_opsgenie_is_announced(changed, warns):
+    warning = describe_opsgenie_use(build(**changed)) or ""
+    assert [text in warning for text in (": x.", "2027-04-05", "jsm")] == [warns] * 3
+
+
+def test_an_own_opsgenie_description_is_kept():
+    config = build(templates={"a.tmpl": '{{ define "opsgenie.default.description" }}a{{ end }}'})
+    assert "description" not in index_receivers(config)["jira"]

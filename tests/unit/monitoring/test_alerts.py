@@ -120,6 +120,8 @@ def test_invalid_receiver_response_is_reported(kind: str) -> None:
 def test_each_receiver_gets_the_token_in_its_own_header() -> None:
     assert alerts.build_auth_headers("pagerduty", "k")["Authorization"] == "Token token=k"
     assert alerts.build_auth_headers("opsgenie", "k") == {"Authorization": "GenieKey k"}
+    assert alerts.build_auth_headers("jsm", "k") == {"Authorization": "Bearer k"}
+    assert alerts.build_auth_headers("jsm", "a@example.com:k") == {"Authorization": "Basic YUBleGFtcGxlLmNvbTpr"}
     assert alerts.build_auth_headers("webhook", "") == {}
 
 
