@@ -291,7 +291,9 @@ def test_a_search_server_is_a_source_and_the_canary_checks_it(
         # Only the search further back finds the entries that have the accessors.
         start = next(json.loads(line)["time"] for line in incident.lines if "raft/snapshot" in line)
         record = incident.review(source, incident.write("buffer", incident.lines, "file"), start=start, overlap=0)
-        assert incident.list_changes() == Counter(afternoon.journal)
+        # Without an overlap, the review does not see the backup's login, so its logout remains a finding.
+        logout = next(change for change in afternoon.journal if "revoke-self" in str(change))
+        assert incident.list_changes() == Counter([*afternoon.journal, logout])
         assert incident.name(record).keys() == incident.withdrawn
         assert record["sources"][0]["entries"] == record["sources"][1]["entries"] > 100
 
