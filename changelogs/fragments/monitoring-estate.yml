@@ -8,4 +8,5 @@ bugfixes:
   - monitoring_rules and alertmanager_routes roles - two Prometheus replicas with a replica label cause one page.
   - alertmanager_config - discard the alert ``InfoInhibitor`` of kube-prometheus.
   - alertmanager_config - escape labels and annotations for Slack, Opsgenie and Jira Service Management.
+    For these receivers, redefine a template such as ``slack.default.title`` instead of ``__subject``.
   - alertmanager_config - send the severity to PagerDuty, and the priority to Opsgenie and Jira Service Management.

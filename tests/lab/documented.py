@@ -43,7 +43,7 @@ _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 
 # Programs that are not checked, and the reason.
 UNCHECKED = {
-    **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "tail", "python3"), "standard tool on every host"),
+    **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "rm", "tail", "python3"), "standard tool on every host"),
     **dict.fromkeys(("df", "du", "sha256sum", "tar", "timedatectl"), "standard tool on every host"),
     **dict.fromkeys(("cd", "export", "read", "source"), "shell builtin"),
     "ssh": "standard tool on every controller",
