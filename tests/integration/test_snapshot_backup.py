@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import take
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import download
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader, verify_file
@@ -368,7 +368,7 @@ def test_handles_the_loss_of_the_leader_during_the_download(
             super().feed(data)
 
     with monkeypatch.context() as patch:
-        patch.setattr(take, "SnapshotReader", KillingReader)
+        patch.setattr(download, "SnapshotReader", KillingReader)
         report = run.run(vault=vault)
     disposable.start()
     disposable.unseal_all()
