@@ -19,7 +19,9 @@ from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import count_missing
 
+SPEC = {"prompt": {"type": "str", "required": True}, "key_threshold": {"type": "int", "default": 0}}
 QUIET_SECONDS = 0.5
 """The longest pause within a paste. SSH delivers a paste in parts."""
 
@@ -50,6 +52,11 @@ def _has_more_input() -> bool:
     return is_buffered or bool(select.select([stdin], [], [], QUIET_SECONDS)[0])
 
 
+def _ask(prompt: str) -> str:
+    text = f"{prompt} (input is hidden, end with Enter):"
+    return decode_text(Display().prompt_until(text, private=True, complete_input=FinalLineBreak())).strip("\n")
+
+
 class ActionModule(ActionBase):  # type: ignore[misc]
     """See the module of the same name for documentation."""
 
@@ -59,18 +66,22 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
         super().run(tmp, task_vars)
-        options = self.validate_argument_spec(argument_spec={"prompt": {"type": "str", "required": True}})[1]
+        options = self.validate_argument_spec(argument_spec=SPEC)[1]
         if not self._task.no_log:
             return {"failed": True, "msg": "Cannot prompt: the result would show the secret. Set no_log: true."}
         display = Display()
-        prompt = f"[{self._task.get_name()}]\n{options['prompt']} (input is hidden, end with Enter):"
+        prompt = f"[{self._task.get_name()}]\n{options['prompt']}"
+        answers: list[str] = []
         try:
-            answer = display.prompt_until(prompt, private=True, complete_input=FinalLineBreak())
+            while (answer := _ask(prompt)).strip():
+                answers.append(answer)
+                if not (missing := count_missing(answers, options["key_threshold"])):
+                    break
+                prompt = f"Enter the next key share ({missing} more), or nothing to stop"
         except AnsiblePromptNoninteractive:
             display.warning("Not waiting for response to prompt as stdin is not interactive")
-            answer = b""
         except AnsiblePromptInterrupt:
             # no_log hides the message of the result.
             display.warning(message := "The prompt was interrupted.")
             return {"failed": True, "msg": message}
-        return {"changed": False, "user_input": decode_text(answer).strip("\n")}
+        return {"changed": False, "user_input": "\n".join(answers)}

@@ -27,6 +27,12 @@ attributes:
   idempotent:
     support: full
 options:
+  key_threshold:
+    description:
+      - Number of key shares to ask for. The task prompts again until it has that many, and returns all answers.
+      - An empty answer or an invalid share ends the prompts.
+    type: int
+    default: 0
   prompt:
     description: Text of the prompt.
     type: str

@@ -114,16 +114,22 @@ def type_shares(cluster):
     return "Enter the key shares", " ".join(cluster.keys[: cluster.threshold])
 
 
+def take_turns(cluster):
+    assert cluster.threshold > 1
+    prompts = ["Enter the key shares", *(f"({count} more)" for count in range(cluster.threshold - 1, 0, -1))]
+    return list(zip(prompts, cluster.keys, strict=False))
+
+
 def test_a_moved_kit_recovers_the_cluster_without_an_argument(lab, tmp_path, request):
     origin = make_origin(lab, "kit", nodes=1, awskms=False, database=False)
     request.addfinalizer(origin.cluster.destroy)
     kit = write_kit(lab, origin.cluster, origin.seed, tmp_path)
     files = [file.read_text() for file in kit.rglob("*") if file.is_file()]
     assert not [text for text in (ROOT, sys.prefix, tmp_path, origin.cluster.ca_file) if str(text) in "".join(files)]
-    shares = type_shares(origin.cluster)
+    shares = take_turns(origin.cluster)
     origin.cluster.wipe_and_start()
 
-    finished = run_in_kit(kit, "recover-vault.yml", shares)
+    finished = run_in_kit(kit, "recover-vault.yml", *shares)
 
     assert finished.record["status"] == "recovered"
     assert origin.cluster.client(token=origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value

@@ -122,7 +122,7 @@ def test_recovers_from_a_total_loss_and_then_from_a_lost_quorum(
     wait_for("the survivor has no leader", lambda: not pods.status("vault-1").get("is_self"))
     if shamir:
         lost = {"vault_quorum_lost": ["vault-0", "vault-2"], "vault_recovery_key_shares": pods.keys[:1]}
-        site.run("recover_vault_quorum", fails="Cannot recover with 1 distinct key shares", **lost)
+        site.run("recover_vault_quorum", fails="Cannot recover with 1 distinct key share", **lost)
     else:
         site.run("recover_vault", fails="run recover_vault_quorum instead")
     site.run("recover_vault_quorum", fails="Unresponsive or empty nodes: vault-0, vault-2.")

@@ -252,5 +252,6 @@ def _describe(context: Context, through: int) -> dict[str, Any]:
         "through": through,
         "product": product.lower(),
         "action": context.plan.get("action"),
+        "key_threshold": context.plan.get("key_threshold") or 0,
     }
     return {**result, "journal": context.journal.data} if run["check_mode"] and not result["ended"] else result

@@ -77,6 +77,12 @@ def parse_key_shares(value: object, source: str = "key_shares") -> list[str]:
     return drop_repeated(shares)
 
 
+def count_missing(value: object, threshold: int) -> int:
+    """Return how many more shares to ask for. After an invalid share, the answer is 0, so that its error follows."""
+    shares = find_key_shares(value)
+    return max(threshold - len(drop_repeated(shares)), 0) if all(map(_decode, shares)) else 0
+
+
 def _decode(share: str) -> Optional[bytes]:
     try:
         data = bytes.fromhex(share) if len(share) >= 64 else base64.b64decode(share, validate=True)

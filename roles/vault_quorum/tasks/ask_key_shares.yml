@@ -1,7 +1,8 @@
 ---
 - name: Prompt for the key shares
   custodes.security_dr.secret_prompt:
-    prompt: Enter the key shares of this cluster, separated by spaces, or paste the output of operator init
+    prompt: Enter the key shares of this cluster, one at a time or separated by spaces, or paste the output of operator init
+    key_threshold: "{{ vault_quorum_result.key_threshold }}"
   no_log: true
   register: __vault_quorum_prompt
 

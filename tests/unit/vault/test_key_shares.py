@@ -11,7 +11,10 @@ import pytest
 import yaml
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import (
+    count_missing,
+    parse_key_shares,
+)
 from ansible_collections.custodes.security_dr.plugins.modules import vault_unseal
 from unit.recovery.test_settings import read
 
@@ -106,3 +109,9 @@ def test_output_without_a_share_is_not_taken_as_unset():
     assert parse_key_shares("") == parse_key_shares(None) == []
     with pytest.raises(VaultConfigError, match="position 1"):
         parse_key_shares(f"Initial Root Token: {TOKEN}")
+
+
+def test_holders_take_turns_until_there_are_enough_distinct_shares():
+    answers = [SHARES[0], SHARES[0], f"Unseal Key 2: {SHARES[1]}", SHARES[2]]
+    assert [count_missing(answers[:count], 3) for count in range(1, 5)] == [2, 2, 1, 0]
+    assert count_missing([SHARES[0], "typo"], 3) == 0

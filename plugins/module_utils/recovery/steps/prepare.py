@@ -230,10 +230,10 @@ def check_risks(context: Context) -> None:
     if context.plan["action"] == REPLACE and not settings.target_token:
         settings.check_shares(of_target=True)
     # With too few key shares, the temporary cluster would get a lower threshold, and keep it until a restart.
-    if len(settings.shares) < context.plan["key_threshold"] and (settings.shares or not run["check_mode"]):
+    if (count := len(settings.shares)) < context.plan["key_threshold"] and (count or not run["check_mode"]):
         raise RecoveryError(
-            f"Cannot recover with {len(settings.shares)} distinct key shares: the snapshot needs at least "
-            f"{context.plan['key_threshold']}. Run the playbook again and enter all key shares on one line, or set "
+            f"Cannot recover with {count} distinct key share{'s' * (count != 1)}: the snapshot needs at least "
+            f"{context.plan['key_threshold']}. Run the playbook again and enter enough key shares, or set "
             "vault_recovery_key_shares."
             + (
                 ""

@@ -115,9 +115,9 @@ def count_key_shares(context: Context) -> None:
         context.settings.check_shares()
     if (count := len(context.settings.shares)) < context.plan["key_threshold"]:
         raise QuorumError(
-            f"Cannot recover with {count} distinct key shares: the cluster needs at least "
+            f"Cannot recover with {count} distinct key share{'s' * (count != 1)}: the cluster needs at least "
             f"{context.plan['key_threshold']}. Key shares unseal a Shamir seal, and read the canaries unless "
-            "vault_recovery_auth is set. Nothing was changed. Enter all key shares on one line, or set "
+            "vault_recovery_auth is set. Nothing was changed. Enter enough key shares, or set "
             "vault_recovery_key_shares."
         )
 
