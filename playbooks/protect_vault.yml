@@ -8,6 +8,7 @@
 #
 # vault_store  Store for the snapshots: a URL, a dictionary, or a directory on the nodes. Default: the store of the last run.
 # vault_rpo  Age of the newest snapshot that you accept. Default: 30m.
+# vault_protect_prove_again  With a Shamir seal, restore a new snapshot although an earlier one is proven. Default: false.
 # vault_kit_directory  Directory on the controller for the recovery kit. Default: vault-kit.
 # vault_protect_vault  Connection and login options of the Vault modules. Default: the environment and ~/.vault-token.
 # vault_recovery_kubernetes  StatefulSet, if Vault runs in Kubernetes. The playbook then writes a CronJob, and needs no inventory.

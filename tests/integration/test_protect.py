@@ -153,6 +153,10 @@ def test_a_snapshot_is_proven_once_and_a_second_run_asks_only_for_the_password(u
     assert again["agents"] == result["agents"]
     assert proof.prove(again["proof"], LocalNode, {}).is_proven
 
+    repeated = user.prepare(["kit", first, second], vault_protect_prove_again="true")
+    assert (repeated["needs_snapshot"], repeated["proof"]["key_shares"]) == (True, [first, second])
+    assert not proof.prove({**repeated["proof"], "key_shares": []}, LocalNode, {}).is_proven
+
     # A secret ID that is newer than the proven snapshot needs a new snapshot and a new proof.
     lost = {"secret_id": kit["vault_recovery_auth"]["secret_id"]}
     user.root.request("POST", "auth/custodes/role/recovery/secret-id/destroy", json=lost)

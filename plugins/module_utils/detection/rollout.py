@@ -106,10 +106,11 @@ def format_table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str])
     progress = f"{done_count} done ({states.count('changed')} changed), " + ", ".join(
         f"{states.count(state)} {state}" for state in _FAILURE_STATES
     )
+    total = len(hosts) + len(waiting)
     return [
         *map(escape_line, lines),
         "",
-        f"{len(hosts) + len(waiting)} hosts: {progress}, {len(waiting)} not tried yet. Findings: {findings}.",
+        f"{total} host{'s' * (total != 1)}: {progress}, {len(waiting)} not tried yet. Findings: {findings}.",
     ]
 
 

@@ -16,7 +16,7 @@ from ..vault.connection import Connection
 from ..vault.products import OPENBAO
 from .assessment_cluster import RECOVERY_ROLE, observe_cluster
 from .assessment_facts import Backups, Certificate, Cluster, Login, Snapshot, Unknown
-from .assessment_fixes import Fixes
+from .assessment_fixes import LOCK, Fixes
 from .assessment_stores import KEY_ARN, is_aws, observe_stores
 
 FORMAT = 1
@@ -99,7 +99,7 @@ class Assessment:
             ("seal_key_lost", "The seal key is lost", self._lose_seal_key()),
             ("secret_deleted", "A secret is deleted", self._judge_stores(self._delete_secret)),
             ("no_login", "No login works after a restore", self._lose_logins()),
-            ("credentials_stolen", "The backup's credentials are stolen", self._judge_stores(self._steal_credentials)),
+            ("credentials_stolen", "The backup's credentials are stolen", self._lose_credentials()),
         )
         return {
             "format": FORMAT,
@@ -193,7 +193,11 @@ class Assessment:
     def _restore(self, store: Backups) -> Verdict:
         snapshot, protect = store.snapshot, self._fixes.protect()
         if isinstance(snapshot, Unknown):
-            return self._unknown(snapshot, fix=self._fixes.assess())
+            # A directory on the nodes stays unreadable, however often the assessment runs.
+            is_directory = store.options["type"] == "filesystem"
+            return self._unknown(
+                snapshot, fix=self._fixes.protect_elsewhere() if is_directory else self._fixes.assess()
+            )
         if snapshot is None:
             why = " ".join([f"{store.label} has no usable snapshot of this cluster.", *store.rejected[:1]])
             return Verdict(FAILS, ALL, why, protect)
@@ -217,9 +221,8 @@ class Assessment:
         needs_shares = self.cluster.seal == "shamir" or store.snapshot.is_escrow
         keys = f"A recovery needs {f'{self.cluster.threshold} key shares' if needs_shares else 'the seal key'}."
         if restored_at := store.snapshot.restored_at:
-            return replace(
-                restore, why=f"{restore.why} A restore passed {format_age(self.now - restored_at)} ago. {keys}"
-            )
+            test = f"The last restore test passed {format_age(self.now - restored_at)} ago"
+            return replace(restore, why=f"{restore.why} {test}, and may have used an older snapshot. {keys}")
         return replace(restore, why=f"{restore.why} No restore has proven it. {keys}", fix=self._fixes.protect())
 
     def _lose_site(self, store: Backups, restore: Verdict) -> Verdict:
@@ -250,6 +253,16 @@ class Assessment:
     def _delete_secret(self, _store: Backups, restore: Verdict) -> Verdict:
         why = "recover_vault_secrets restores single secrets from the newest snapshot."
         return replace(restore, why=why) if restore.verdict == SURVIVES else restore
+
+    def _lose_credentials(self) -> Verdict:
+        verdict, fixes = self._judge_stores(self._steal_credentials), self._fixes
+        if verdict.fix == fixes.protect_elsewhere():
+            verdict = replace(verdict, fix=fixes.protect_elsewhere(**LOCK))
+        if verdict.fix not in map(fixes.lock, self.stores):
+            return verdict
+        caution = f"The fix locks each new snapshot for {LOCK['object_lock_days']} days, and nobody can lift that lock."
+        needs = " It needs the aws CLI." if verdict.fix.startswith("aws ") else ""
+        return replace(verdict, why=f"{verdict.why} {caution}{needs}")
 
     def _steal_credentials(self, store: Backups, restore: Verdict) -> Verdict:
         lock, fix = store.lock, self._fixes.lock(store)
@@ -335,11 +348,31 @@ class Assessment:
             yield Finding("not_raft", message, self._migration)
         if not isinstance(cluster.voters, Unknown) and len(set(cluster.voters.hosts)) < len(cluster.voters.hosts):
             yield Finding("shared_host", "Several voters have the same host, and would be lost together.")
+        yield from self._check_audit_devices()
         for certificate in cluster.certificates:
             if isinstance(certificate, Unknown):
                 yield Finding("certificate_expires", f"A listener's certificate: {certificate.reason}", checked=False)
             else:
                 yield from self._check_certificate(certificate)
+
+    def _check_audit_devices(self) -> Iterator[Finding]:
+        lacks_device, fixes = self.cluster.lacks_audit_device, self._fixes
+        why = "The cluster has no audit device, so review_lost_window cannot list what a recovery has lost."
+        if isinstance(lacks_device, Unknown):
+            message = self._unknown(lacks_device, "The cluster may have no audit device.").why
+            yield Finding("no_audit_device", message, checked=False)
+        elif lacks_device and self.cluster.product == OPENBAO:
+            yield Finding(
+                "no_audit_device",
+                f"{why} On every node, create /var/log/openbao for the server's user, add this stanza to the "
+                'configuration, and restart the server: audit "file" "main" { options { file_path = '
+                '"/var/log/openbao/audit.log" } }',
+            )
+        elif lacks_device:
+            fix = fixes.cli(f"audit enable -address={fixes.address} file file_path=/var/log/vault/audit.log")
+            yield Finding(
+                "no_audit_device", f"{why} First create /var/log/vault for the server's user on every node.", fix
+            )
 
     def _check_certificate(self, certificate: Certificate) -> Iterator[Finding]:
         name, mount, end = f"The certificate of {certificate.address}", certificate.mount, certificate.not_after

@@ -118,6 +118,7 @@ def _read_with_login(
         cluster,
         voters=read(_read_voters, f"read on {AUTOPILOT}"),
         mounts=mounts,
+        lacks_audit_device=read(lambda survey: not survey.read("sys/audit"), "read and sudo on sys/audit"),
         login=Login() if lacks_mount else read(_read_recovery_login, login_permission),
     )
 

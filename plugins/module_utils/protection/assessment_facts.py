@@ -80,6 +80,7 @@ class Cluster:
     shares: int = 0
     is_local: bool = False
     certificates: Sequence[Certificate | Unknown] = ()
+    lacks_audit_device: bool | Unknown = False
 
 
 @dataclass(frozen=True)

@@ -34,6 +34,13 @@ def format_store(options: Mapping[str, Any]) -> str:
     return url.rstrip("/") + (f"?{query}" if query else "")
 
 
+def format_span(seconds: float) -> str:
+    """Return a time span as a user would type it, such as ``30m``."""
+    whole = round(seconds)
+    unit, size = next(one for one in (("d", 86400), ("h", 3600), ("m", 60), ("s", 1)) if whole % one[1] == 0)
+    return f"{whole // size}{unit}"
+
+
 def _playbooks(*names: str, inventory: Sequence[str] = (), **variables: str) -> str:
     words = ["ansible-playbook", *(word for source in inventory for word in ("-i", source))]
     words += [f"{COLLECTION}.{name}" for name in names]
@@ -84,7 +91,7 @@ class Fixes:
     def protect(self, store: Mapping[str, Any] | None = None) -> str:
         """Return the playbook that takes and proves snapshots."""
         variables = {"vault_store": format_store(store or self.store or self._new_store)}
-        variables |= {"vault_rpo": f"{self.rpo:.0f}s"} if self.rpo else {}
+        variables |= {"vault_rpo": format_span(self.rpo)} if self.rpo else {}
         return _playbooks("protect_vault", inventory=self.inventory or ["inventory"], **variables)
 
     def protect_elsewhere(self, **options: Any) -> str:

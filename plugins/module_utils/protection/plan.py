@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any, Optional
 
-from ..backup.schedule import read_rpo
+from ..backup.schedule import HOUR, get_interval, read_rpo
 from ..base.errors import CustodesError, ProtectionError, StoreError
 from ..base.secret_values import clean_secrets
 from ..stores import open_store
@@ -24,6 +24,7 @@ from ..vault.health import NodeHealth, read_health
 from ..vault.key_shares import parse_key_shares
 from ..vault.products import OPENBAO
 from . import access, agents, cronjob, proof, storage
+from .assessment_fixes import format_span
 from .history import History, read_history
 from .kit_content import Content, Request
 from .names import CANARY, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
@@ -35,6 +36,8 @@ SETTINGS = (
     *("vault_store", "vault_store_credentials", "vault_rpo", "vault_kit_directory", "vault_kit_password"),
     *(
         "vault_protect_key_shares",
+        "vault_protect_prove_again",
+        "vault_snapshot_on_calendar",
         "vault_snapshot_vault",
         "vault_snapshot_destinations",
         "vault_snapshot_recovery_role",
@@ -45,6 +48,7 @@ SETTINGS = (
 
 _LOGINS = {RECOVERY: "vault_recovery_auth", RESTORE_TEST: "vault_protect_test_auth", SNAPSHOT: "vault_protect_pod_auth"}
 """The variable of the kit that keeps each login. The secret IDs of hosts stay on the hosts."""
+_TRUE = ("true", "yes", "on", "1")
 _PREVIOUS = "vault_protect_previous_auth"
 _SEAL_QUESTIONS = {
     "awskms": ("access_key", "secret_key"),
@@ -126,6 +130,8 @@ class Preparation:
         history = self._read_history(stores[0])
         since = max(time or 0 for time in times.values())
         is_proven = bool(history and history["proven"] and history["proven_at"] >= since and not new_roles)
+        again = self._seal == "shamir" and str(self.settings.get("vault_protect_prove_again")).lower() in _TRUE
+        is_proven = is_proven and not again
         previous = [
             *kit.get(_PREVIOUS, ()),
             *([logins[RECOVERY]] if RECOVERY in new_roles and logins[RECOVERY] else []),
@@ -161,6 +167,7 @@ class Preparation:
                 **self._describe_proof(stores[0], logins[RESTORE_TEST], since),
                 "key_shares": shares,
                 "missing": missing,
+                "again": again,
             },
             "notes": [*self._notes, *self._list_next_steps(), *([result["cronjob"]["next_step"]] if in_pods else [])],
         }
@@ -466,7 +473,7 @@ class Preparation:
     def _show_plan(self, changes: Sequence[str], stores: Sequence[Options], is_proven: bool, missing: str) -> None:
         site, labels = self.site, ", ".join(map(storage.get_label, stores))
         where = ", ".join(host.name for host in site.agents) or "a CronJob"
-        lines = [*changes, f"Take snapshots on {where} for an objective of {self.settings['vault_rpo']}, into {labels}"]
+        lines = [*changes, f"Take snapshots on {where} into {labels} {self._describe_schedule()}"]
         dropped = {label for host in site.agents for label in host.facts["added_stores"]} - set(
             map(storage.get_label, stores)
         )
@@ -476,9 +483,23 @@ class Preparation:
         lines.append(f"Keep the recovery kit up to date in {self.settings.get('vault_kit_directory') or 'vault-kit'}")
         site.say("\n  - ".join([f"Plan for {self._health.cluster_name} ({self._seal}):", *lines]))
 
+    def _describe_schedule(self) -> str:
+        if self.site.agents and (own := self.settings.get("vault_snapshot_on_calendar")):
+            return f"on the schedule {own}"
+        rpo = read_rpo(self.settings["vault_rpo"], "vault_rpo")
+        if rpo is None:
+            return "every night"
+        interval = get_interval(rpo)
+        count, unit = (interval // 60, "minute") if interval < HOUR else (interval // HOUR, "hour")
+        return f"every {unit if count == 1 else f'{count} {unit}s'}, so that at most {format_span(rpo)} are lost"
+
     def _list_next_steps(self) -> list[str]:
         if self._seal == "shamir":
-            return []
+            note = (
+                "The proof needs key shares, so no schedule repeats it. To repeat it, run this playbook with "
+                "-e vault_protect_prove_again=true."
+            )
+            return [note]
         note = (
             f"If the key of the {self._seal} seal is lost, only an escrow snapshot can recover the cluster. Make one "
             "with the playbook escrow_vault_snapshot while the key works. The table below has the command."

@@ -72,8 +72,9 @@ def prove(request: Mapping[str, Any], node: Node, environ: Mapping[str, str]) ->
         history = node.read_history(store["path"]) if is_remote else read_history(open_store(store))
     except CustodesError as error:
         return Verdict(f"Not proven: the controller cannot read the store. {error}")
-    if history and history["proven"] and history["proven_at"] >= request["logins_since"]:
-        return Verdict(f"Proven: {history['proven']} was restored on an isolated node.", is_proven=True)
+    if history and history["proven"] and history["proven_at"] >= request["logins_since"] and not request.get("again"):
+        text = f"Proven by an earlier restore test: {history['proven']} was restored on an isolated node."
+        return Verdict(text, is_proven=True)
     if not request["key_shares"]:
         return Verdict(f"Not proven: {request['missing'] or 'no restore test has passed yet'}.")
     if not history or history["newest_at"] < request["logins_since"]:

@@ -18,7 +18,7 @@ from ..base.page import Page, svg_markup
 from ..base.times import format_time, to_unix_time
 from ..snapshot.manifest import Manifest
 from .record import CanaryRead, RecoveryRecord, Step
-from .report import RECOVERED, get_objective, list_other_safety_snapshots, step_detail, verdict
+from .report import RECOVERED, advise, get_objective, list_other_safety_snapshots, step_detail, verdict
 
 REDUNDANCY_STEP = "Tolerates the loss of a node"
 """Name of the step that waits until the cluster tolerates the loss of a node."""
@@ -43,6 +43,7 @@ def html(record: RecoveryRecord, directory: str) -> str:
     failed = record["status"] != RECOVERED
     return PAGE.render(
         f"{record['product']} recovery of {cluster}, {_format_time(record['started_at'])}",
+        advice=advise(record),
         cluster=cluster,
         directory=directory,
         dynamic=dynamic[:MAX_ROWS],

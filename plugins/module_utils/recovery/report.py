@@ -16,18 +16,15 @@ from ..base.renamed import STEP_DETAILS, with_earlier_keys
 from ..base.text import escape_line, escape_markdown, markdown_row
 from ..base.user import user_name
 from ..snapshot.chosen import ChosenSnapshot
-from ..snapshot.manifest import known_product
+from ..snapshot.manifest import known_dependencies, known_product
 from ..vault.products import VAULT, name_product
 from .formats import RECORD_FORMAT
 from .journal import Journal
 from .record import PostcheckResult, RecoveryRecord, Step
 
 RECOVERED, FAILED = "recovered", "failed"
+BEGIN_RESTORE = "Begin the restore"
 RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
-LOST_WINDOW = (
-    "Access that was withdrawn after the snapshot is valid again. Next, run the playbook "
-    "custodes.security_dr.review_lost_window. See docs/runbooks/disasters/lost-window.md."
-)
 
 
 def render_metrics(record: RecoveryRecord, finished_at: float) -> str:
@@ -206,6 +203,20 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
     return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]
 
 
+def advise(record: RecoveryRecord) -> str:
+    """Return how to find the access that the restore has made valid again. It also holds in a recovery kit."""
+    dependencies = known_dependencies(record["snapshot"]["manifest"] or {})
+    runbook = "The runbook is lost-window.md. A kit's README.md says where; a clone has it in docs/runbooks/disasters."
+    if not dependencies["audit_devices"] and "audit_devices" not in dependencies["unreadable"]:
+        return (
+            "The snapshot has no audit device, so no playbook can list that access. Notify the security team, and "
+            f"withdraw it again from your own records. {runbook}"
+        )
+    return (
+        f"Next, run the playbook custodes.security_dr.review_lost_window (in a kit: review-lost-window.yml). {runbook}"
+    )
+
+
 def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
     actions = record["required_actions"]
@@ -221,8 +232,11 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     not_tolerant = ": ".join(["NO", *(step["detail"]["problem"] for step in _find_problem_steps(record)[-1:])])
     redundant = {None: "not known", True: "yes", False: not_tolerant}[record["redundant"]]
     rows.append(("Tolerates the loss of a node", redundant))
-    if any(step["detail"].get("forced") for step in record["steps"]):
-        rows.append(("Forced restore", "yes, so the server has not checked the snapshot with its seal"))
+    if forced := [step["name"] for step in record["steps"] if step["detail"].get("forced")]:
+        # Only with a Shamir seal is a restore forced from its beginning.
+        normal = "yes, which is normal with a Shamir seal"
+        unchecked = "yes, so the server has not checked the snapshot with its seal"
+        rows.append(("Forced restore", normal if BEGIN_RESTORE in forced else unchecked))
     if not record["secrets"]:
         placeholder = (
             "NONE: list canary secrets in vault_recovery_canaries" if record["status"] == RECOVERED else "none yet"
@@ -231,7 +245,7 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     rows += [("ACTION REQUIRED", action) for action in actions]
     rows += [("Not checked", subject) for subject in record["postcheck"]["unchecked"]]
     if record["status"] == RECOVERED and snapshot["path"]:
-        rows.append(("Security", LOST_WINDOW))
+        rows.append(("Security", f"Access that was withdrawn after the snapshot is valid again. {advise(record)}"))
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
     rows += [("Safety snapshot of another run", path) for path in list_other_safety_snapshots(record)]

@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: Take verified Vault snapshots every night
+    short_description: Take verified Vault snapshots on a schedule
     description:
       - Installs the snapshot agent, grants it access to Vault, and runs it with a systemd timer. The agent verifies
         each snapshot in every destination.

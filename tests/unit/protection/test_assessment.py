@@ -158,6 +158,9 @@ def test_verdict(disaster, facts, verdict, risk):
     [
         ({"storage": "consul"}, {"not_raft": True}),
         ({"voters": Voters(list("aab"))}, {"shared_host": True}),
+        ({"lacks_audit_device": True}, {"no_audit_device": True}),
+        ({"lacks_audit_device": True, "product": "OpenBao"}, {"no_audit_device": True}),
+        ({"lacks_audit_device": DENIED}, {"no_audit_device": False}),
         ({"certificates": [Certificate("a", NOW - 300 * DAY, NOW + 29 * DAY)]}, {"certificate_expires": True}),
         ({"certificates": [Certificate("a", NOW - 300 * DAY, NOW + 31 * DAY)]}, {}),
         ({"certificates": [Certificate("a", NOW - DAY, NOW + DAY)]}, {}),
@@ -203,6 +206,13 @@ def test_a_pasted_command_names_the_same_store(options):
 )
 def test_option_for_ci(facts, failing):
     assert [name for name in ("never", "fails", "unknown") if report.find_failure(assess(**facts), name)] == failing
+
+
+def test_an_unreadable_directory_is_fixed_with_a_locked_bucket():
+    fix = row("credentials_stolen", stores=store(options=DIRECTORY, snapshot=Unknown("It is missing.")), rpo=1800)[
+        "fix"
+    ]
+    assert all(part in fix for part in ("protect_vault", "s3://BUCKET", "COMPLIANCE", "vault_rpo=30m"))
 
 
 def test_the_report_shows_outside_text_as_text(tmp_path):

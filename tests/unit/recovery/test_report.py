@@ -216,3 +216,9 @@ class TestMarkdown:
     def test_recovery_without_steps(self) -> None:
         page = markdown(make_record(snapshot=None, steps=[], secrets=[], checks=[]))
         assert ("RTO" in page, "Snapshot" in page, "RPO" in page) == (True, False, False)
+
+
+@pytest.mark.parametrize(("dependencies", "is_advised"), [({}, True), ({"audit_devices": []}, False)])
+def test_the_review_is_not_advised_without_an_audit_device(dependencies, is_advised) -> None:
+    record = make_record(snapshot={**DATA["snapshot"], "manifest": {"dependencies": dependencies}})
+    assert ("review-lost-window.yml" in "".join(summary_lines(record))) is is_advised

@@ -24,6 +24,7 @@ from ..context import Context
 from ..journal import INIT_FILE
 from ..marker import create_marker
 from ..preflight import INITIALIZE, REPLACE
+from ..report import BEGIN_RESTORE
 from ..state import Restart
 from ..verified_upload import before_upload
 
@@ -142,7 +143,7 @@ def restore(context: Context) -> None:
             run["root_accessor"] = context.clean(str(lookup.get("accessor") or ""))
         generation = run.get("safety_key_generation")
         context.record(
-            "Begin the restore",
+            BEGIN_RESTORE,
             {
                 "restore": "begun",
                 "snapshot": chosen,
