@@ -36,6 +36,10 @@ def test_journal_in_format_1_resumes_to_the_end(origin, tmp_path, commit, steps,
     origin.cluster.wipe_and_start()
     first = Recovery.of(origin, tmp_path, hosts=False)
     assert first.run(before={Step.JOIN if is_restored else Step.RESTORE: kill}).rc == -9
+    if is_restored:
+        # After a restore on all nodes, a node of OpenBao sometimes cannot load the keys until it restarts.
+        origin.cluster.stop()
+        origin.cluster.start()
     sample = json.loads((ROOT / f"tests/released/{commit}/recovery_journal/{steps}.json").read_text())
     actual = {**first.journal, "snapshot": first.journal["chosen"]}
     names = ("nodes", "started_at", "last_at", "chosen", "snapshot", "temporary_cluster_id", "restored_cluster_id")
