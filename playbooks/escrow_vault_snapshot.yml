@@ -113,7 +113,9 @@
           custodes.security_dr.vault_escrow_snapshot:
             snapshot: "{{ __vault_escrow_source }}"
             sha256: "{{ __vault_escrow_snapshot.sha256 }}"
-            key_shares: "{{ vault_escrow_key_shares | default([]) | custodes.security_dr.key_shares('vault_escrow_key_shares') | default(__vault_escrow_entered_shares, true) }}"
+            key_shares: >-
+              {{ vault_escrow_key_shares | default([]) | custodes.security_dr.key_shares('vault_escrow_key_shares')
+              | default(__vault_escrow_entered_shares, true) }}
             seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
             seal_options: "{{ vault_escrow_seal | default({}) }}"
             seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"

@@ -39,7 +39,8 @@
       tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
       resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
       kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr.controller_kubeconfig | default(omit, true) }}"
-    __vault_snapshot_options: "{{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({}) | custodes.security_dr.controller_connection(environment=false)) }}"
+    __vault_snapshot_options: >-
+      {{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({}) | custodes.security_dr.controller_connection(environment=false)) }}
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_snapshot_options }}"
   tasks:

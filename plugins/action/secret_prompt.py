@@ -43,7 +43,7 @@ class FinalLineBreak:
 
 
 def _has_more_input() -> bool:
-    stdin = cast("BufferedReader", sys.stdin.buffer)
+    stdin: BufferedReader = cast("Any", sys.stdin.buffer)
     os.set_blocking(stdin.fileno(), False)
     try:
         is_buffered = bool(stdin.peek(1))

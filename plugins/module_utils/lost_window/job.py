@@ -70,7 +70,8 @@ def _read_recovery(path: Optional[str]) -> dict[str, Any]:
 
 
 def _parse_option(name: str, value: object) -> float:
-    if (result := parse_exact_time(normalize_time(value))) < 1:
+    # A time from the audit log keeps its nanoseconds, so that it is exactly that of its entry.
+    if (result := parse_exact_time(value) or parse_exact_time(normalize_time(value))) < 1:
         raise AuditError(
             f"Cannot review the lost window: the option {name} is {value!r:.40}. Nothing was changed. Give a date, a "
             "time, and a time zone, such as 2026-11-24T14:00:00Z."

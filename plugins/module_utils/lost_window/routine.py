@@ -73,7 +73,9 @@ class Routine:
         for event, witnesses in change.copies:
             reads = self._spool.find_responses(event.subject, kinds.CANARY_READ, event.time, CANARY_SECONDS)
             # The secret that the canary reads is the operator's.
-            if not _is_proven(reads, witnesses) or any(_name_secret(one) == _name_secret(event) for one, _ in reads):
+            if not _is_proven(reads, witnesses) or any(
+                _name_secret(one) == _name_secret(event) for one, _mask in reads
+            ):
                 return False
         return True
 

@@ -94,7 +94,7 @@ def _observe(options: Mapping[str, Any], cluster: Cluster, now: float) -> Backup
     if not isinstance(snapshot, Snapshot) or options["type"] == "filesystem":
         return backups
     # The wrappers of a store pass these members on.
-    objects = cast("SdkStore", store)
+    objects: SdkStore = cast("Any", store)
     key = objects.prefix + snapshot.name
     try:
         with isolate_store(store):

@@ -22,7 +22,8 @@
   become: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    __vault_server_others: "{{ __vault_server_nodes | reject('==', hostvars[__vault_server_node].vault_api_addr | custodes.security_dr.server_address) | list }}"
+    __vault_server_others: >-
+      {{ __vault_server_nodes | reject('==', hostvars[__vault_server_node].vault_api_addr | custodes.security_dr.server_address) | list }}
   # Do not wait if no node serves requests, because a restart then interrupts nothing.
   when:
     - __vault_server_serves

@@ -40,7 +40,8 @@ __vault_server_hosts: "{{ groups[vault_server_group] }}"
 # With `serial`, each batch restarts only its own hosts. A `when` may have skipped some of them.
 __vault_server_batch: "{{ ansible_play_batch | map('extract', hostvars) | selectattr('__vault_server_outdated', 'defined') }}"
 __vault_server_peers: "{{ __vault_server_hosts | reject('==', inventory_hostname) | list }}"
-__vault_server_nodes: "{{ __vault_server_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | map('custodes.security_dr.server_address') | list }}"
+__vault_server_nodes: >-
+  {{ __vault_server_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | map('custodes.security_dr.server_address') | list }}
 # Host part of the address, with brackets for IPv6.
 __vault_server_api_addr: "{{ vault_api_addr | custodes.security_dr.server_address }}"
 __vault_server_host: "{{ __vault_server_api_addr | regex_replace('^https://|:[0-9]+$', '') }}"

@@ -9,7 +9,7 @@ __vault_snapshot_config_file: /etc/custodes/{{ 'snapshot' ~ __vault_snapshot_suf
 __vault_snapshot_credentials_directory: "{{ __vault_snapshot_config_file | dirname }}/credentials"
 __vault_snapshot_destinations: "{{ vault_snapshot_destinations | custodes.security_dr.stores('vault_snapshot_destinations') }}"
 __vault_snapshot_plan: "{{ vault_rpo | default(none) | custodes.security_dr.snapshot_plan([__vault_snapshot_deployed | default({})]) }}"
-__vault_snapshot_nightly_retention: "{{ {} if __vault_snapshot_plan.config else {'retention': {'max_age_days': 30, 'min_count': 7} } }}"
+__vault_snapshot_nightly_retention: "{{ {} if __vault_snapshot_plan.config else {'retention': {'max_age_days': 30, 'min_count': 7}} }}"
 __vault_snapshot_agents: >-
   {{ ([inventory_hostname] + ansible_play_hosts) | map('extract', hostvars) | map(attribute='__vault_snapshot_deployed', default={}) | list }}
 __vault_snapshot_delay: "{{ 0 if vault_snapshot_only_on_leader | bool else vault_snapshot_randomized_delay }}"
