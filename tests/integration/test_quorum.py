@@ -57,6 +57,7 @@ class QuorumLoss:
             node.kill()
             shutil.rmtree(node.data)
             node.data.mkdir(mode=0o700)
+        wait_for("the survivor is not the leader", lambda: self.survivor.health() != 200)
 
     def playbook(self, directory: Path, *lost: VaultNode) -> Playbook:
         """Return the recovery playbook. It reads the canaries with a root token from key shares (Vault) or a login."""
@@ -162,6 +163,7 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(kms_cluster: Quor
     pid = loss.survivor.pid
     for node in loss.lost:
         node.kill()
+    wait_for("the survivor is not the leader", lambda: loss.survivor.health() != 200)
 
     def return_nodes():
         assert len(loss.locks()) == 3
@@ -273,6 +275,7 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible
     cluster.wait_ready_all()
     for node in shamir.lost:
         node.kill()
+    wait_for("the survivor is not the leader", lambda: shamir.survivor.health() != 200)
     run = shamir.recovery(tmp_path, *shamir.lost)
     for step in STEPS:
         killed = run.run(before={step: kill})

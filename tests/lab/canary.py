@@ -46,7 +46,8 @@ def follow_guide(cluster: VaultCluster, postgres: Postgres | None = None) -> dic
     if database:
         enable_database(client, database)
         client.write_data("database/config/postgres", data={"allowed_roles": "*"})
-    (directory / "custodes-canary.hcl").write_text(re.findall(r"```hcl\n(.*?)```", text, re.DOTALL)[0])
+    section = text.partition("## The Vault canary")[2]
+    (directory / "custodes-canary.hcl").write_text(re.findall(r"```hcl\n(.*?)```", section, re.DOTALL)[0])
     env = {
         "VAULT_ADDR": cluster.leader().address,
         "VAULT_CACERT": str(cluster.ca_file),
