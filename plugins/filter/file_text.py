@@ -10,7 +10,7 @@ name: file_text
 short_description: Decode a file that has a byte order mark or is in UTF-16
 version_added: 1.1.0
 description:
-  - The lookup P(ansible.builtin.file#lookup) reads every file as plain UTF-8. Such a file stays unchanged.
+  - The lookup C(ansible.builtin.file) reads every file as plain UTF-8. Such a file stays unchanged.
 author: the custodes.security_dr authors (@custodes)
 options:
   _input:

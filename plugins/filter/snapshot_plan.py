@@ -27,7 +27,7 @@ options:
     required: true
   deployed:
     description:
-      - Registered loops of M(ansible.builtin.slurp) over the files of the installed agents. This host is the first.
+      - Registered loops of C(ansible.builtin.slurp) over the files of the installed agents. This host is the first.
     type: list
     elements: dict
     default: []
