@@ -15,7 +15,7 @@ import pytest
 import urllib3
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import deadline, kubernetes_api
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import _check_kms
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import check_kms
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
@@ -87,7 +87,7 @@ def test_slow_response_is_an_error(url: str, send: Callable[[str], None]) -> Non
 @pytest.mark.slow
 @pytest.mark.parametrize("url", ["headers"], indirect=True)
 def test_slow_kms_is_reported_as_a_problem(url: str) -> None:
-    assert _check_kms(url) == {"problem": "timed out"}
+    assert check_kms(url) == {"problem": "timed out"}
 
 
 @pytest.mark.slow

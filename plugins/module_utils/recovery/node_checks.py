@@ -86,7 +86,7 @@ def check_node(server: ServerProcess, seal_type: str, dependencies: Mapping[str,
             "plugins": [check_plugin(plugin, config) for plugin in plugins],
             "key_ids": config.key_ids,
             "audit_stanzas": config.audit_stanzas if config.readable else None,
-            "kms": _check_kms(config.kms_url) if config.kms_url and not uses_proxy else {},
+            "kms": check_kms(config.kms_url) if config.kms_url and not uses_proxy else {},
         }
 
     result = run_as_server(server, check)
@@ -184,7 +184,7 @@ def check_plugin(plugin: Mapping[str, str], config: ServerConfig) -> str | None:
     return "" if checksum.hexdigest() == plugin["sha256"] else f"{path} has a different checksum"
 
 
-def _check_kms(url: str) -> dict[str, Any]:
+def check_kms(url: str) -> dict[str, Any]:
     """Return whether the KMS responds, and its clock offset. The request has no credentials."""
     scheme, _separator, rest = url.partition("://") if "://" in url else ("https", "", url)
     root = f"{'http' if scheme.lower() == 'http' else 'https'}://{re.split('[/?#]', rest)[0]}/"

@@ -21,6 +21,7 @@ from ..snapshot.passport import Passport, get_passport, secret_leases
 from ..vault.client import VaultClient
 from ..vault.key_shares import describe_invalid
 from .report import RUNBOOK, duration
+from .server_config import has_key
 
 STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock")
 """Kinds of risks that can stop a recovery until the operator accepts them."""
@@ -207,14 +208,11 @@ def _check_seal_key(passport: Passport, hosts: Hosts) -> Iterator[Risk]:
     key_id, is_static = passport["key_id"], passport["seal_type"] == "static"
     unchecked = []
     for host, result in hosts.items():
-        # Skip aliases that differ from the snapshot's key ID, because only the KMS can resolve them.
-        keys = [key for key in result.get("key_ids", ()) if "alias/" not in key or key == key_id]
-        # Compare only the last part of the configured key. A KMS reports the full resource name, but a configuration
-        # may omit the other parts.
-        matches = key_id in keys if is_static else any(key.split("/")[-1] in key_id.split("/") for key in keys)
-        if not keys or not (is_static or result.get("kms")):
+        keys = result.get("key_ids", ())
+        matches = has_key(keys, key_id, passport["seal_type"])
+        if matches is None or not (is_static or result.get("kms")):
             unchecked.append(host)
-        if keys and key_id and not matches:
+        if key_id and matches is False:
             advice = (
                 "Configure the snapshot's key as current_key or previous_key, with its ID, and restart the node."
                 if is_static

@@ -41,7 +41,7 @@ def read_config(server: ServerProcess, seal_type: str) -> ServerConfig:
     seal: dict[str, Any] = {}
     stanzas: list[str] = []
     with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
-        for text in _read_files(server.arguments):
+        for text in read_files(server.arguments):
             if text.lstrip().startswith("{"):
                 settings.update(content := load_json(text))
                 stanzas += _list_audit_stanzas(content.get("audit"))
@@ -69,7 +69,7 @@ def read_options(server: ServerProcess) -> tuple[dict[str, Any], dict[str, dict[
     settings: dict[str, Any] = {}
     seals: dict[str, dict[str, Any]] = {}
     with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
-        for text in _read_files(server.arguments):
+        for text in read_files(server.arguments):
             if text.lstrip().startswith("{"):
                 content = load_json(text)
                 settings.update({**content, **_merge(_merge(content.get("storage")).get("raft"))})
@@ -81,7 +81,19 @@ def read_options(server: ServerProcess) -> tuple[dict[str, Any], dict[str, dict[
     return settings, seals
 
 
-def _read_files(arguments: Sequence[str]) -> Iterator[str]:
+def has_key(configured: Sequence[str], key_id: str, seal_type: str) -> bool | None:
+    """Return whether a snapshot's key is one of a seal's keys, or None if their IDs cannot be compared."""
+    # Skip aliases that differ from the snapshot's key ID, because only the KMS can resolve them.
+    keys = [key for key in configured if "alias/" not in key or key == key_id]
+    if not keys:
+        return None
+    # Compare only the last part of the configured key. A KMS reports the full resource name, but a configuration may
+    # omit the other parts.
+    return key_id in keys if seal_type == "static" else any(key.split("/")[-1] in key_id.split("/") for key in keys)
+
+
+def read_files(arguments: Sequence[str]) -> Iterator[str]:
+    """Yield the content of each configuration file in a server's arguments. Raises OSError and ValueError."""
     for path in map(Path, re.findall("\0--?config[=\0]([^\0]+)", "\0".join(arguments))):
         files = sorted(file for file in path.iterdir() if file.suffix in (".hcl", ".json")) if path.is_dir() else [path]
         yield from (read_regular(file, MAX_BYTES).decode() for file in files)
