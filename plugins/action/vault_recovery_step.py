@@ -40,6 +40,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.option
     locate_snapshot,
     parse_stores,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.active_site import (
+    get_active_hosts,
+    get_all_hosts,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
 
@@ -140,8 +144,9 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
         values["kubernetes"] = controller_kubeconfig(values.get("kubernetes", {}))
     except ValueError as error:
         raise RecoveryError(f"{error} Nothing was changed.") from None
-    hosts = [_read_host(name, variables) for name in variables["groups"].get("vault", ())]
-    settings = Settings(**values, hosts=hosts, production=hosts)
+    hosts = [_read_host(name, variables) for name in get_active_hosts(variables)]
+    production = [_read_host(name, variables) for name in get_all_hosts(variables)]
+    settings = Settings(**values, hosts=hosts, production=production)
     if not drill:
         return settings
     hosts = [_read_host(name, variables) for name in drill["hosts"]]

@@ -44,7 +44,7 @@ class Settings:
 
     Attributes:
         hosts: the hosts that may run the nodes.
-        production: the hosts of the group ``vault``, on which the source cluster may still run.
+        production: the hosts of both sites, on which the source cluster may still run.
         drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
         quorum: whether to recover the quorum. The other ``quorum_`` options are variables of the role vault_quorum.
         lock_id: ID of the locks on the nodes. By default, the journal has it.

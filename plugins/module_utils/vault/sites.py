@@ -77,9 +77,15 @@ def must_stay_stopped(record: SiteRecord, site: str, host: str) -> bool:
 def read_site(path: str = RECORD_FILE) -> SiteRecord | None:
     """Return the record of this host, or None if it has none. Raises FileError."""
     try:
-        content = read_json(path)
+        return check_record(read_json(path), path)
     except FileNotFoundError:
         return None
+
+
+def check_record(content: object, path: str) -> SiteRecord:
+    """Return the parsed content of a record file. Raises FileError."""
+    if not isinstance(content, dict):
+        raise damaged_file_error(path, "it is not a JSON object")
     check_format(content, path, FORMAT)
     try:
         check_types(content, {"generation": int, "outdated": [str], "blocked": [str], "service": str, "data_path": str})

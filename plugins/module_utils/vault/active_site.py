@@ -1,0 +1,123 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide from the answers of the hosts on which site a playbook acts."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from typing import Any, TypedDict
+
+from ..base.errors import ConfigError, FileError
+from .sites import GROUPS, RECORD_FILE, SiteRecord, check_record, choose_newest, get_other, must_stay_stopped
+
+_ANSWER = re.compile(r"@server ([^\n]*)\n(?:@record(.*))?@end", re.DOTALL)
+"""The output of the command in playbooks/tasks/read_sites.yml."""
+_PLAYBOOKS = {"a": "fail_back_vault", "b": "fail_over_vault"}
+
+
+class Sites(TypedDict):
+    """See the return value of the module vault_active_site."""
+
+    active: str
+    group: str
+    hosts: list[str]
+    standby_hosts: list[str]
+    record: SiteRecord
+    records: dict[str, SiteRecord | None]
+    running: list[str]
+
+
+def get_active_hosts(variables: Mapping[str, Any]) -> list[str]:
+    """Return the hosts of the active site from the variables of a task. With one site, they are the group ``vault``."""
+    groups = variables["groups"]
+    sites = variables["hostvars"]["localhost"].get("__vault_sites") if groups.get(GROUPS["b"]) else None
+    return list(groups.get(sites["group"] if sites else GROUPS["a"], ()))
+
+
+def get_all_hosts(variables: Mapping[str, Any]) -> list[str]:
+    """Return the hosts of both sites from the variables of a task."""
+    return [host for group in GROUPS.values() for host in variables["groups"].get(group, ())]
+
+
+def find_active_site(
+    hosts: Mapping[str, list[str]], outputs: Mapping[str, str], chosen: str | None = None, *, strict: bool = False
+) -> tuple[Sites, list[str]]:
+    """Return the sites and the warnings.
+
+    Args:
+        hosts: the hosts of the sites ``a`` and ``b``.
+        outputs: the output of each host that has answered.
+        chosen: the site that the operator declares active.
+        strict: whether a doubt is an error instead of a warning.
+
+    Raises:
+        ConfigError: the inventory is invalid, or `strict` is set and the other site could be the active one.
+    """
+    if both := ", ".join(host for host in hosts["a"] if host in hosts["b"]):
+        raise ConfigError(
+            f"Cannot tell the sites apart: {both} is in both groups, vault and vault_site_b. Nothing was changed. "
+            "Put each host into only one of them, and do not make one group a child of the other."
+        )
+    records, running, warnings = _read_answers(outputs)
+    record = choose_newest(records.values())
+    active = chosen or record["active"]
+    standby = get_other(active)
+    if not chosen and (doubt := _find_doubt(record, hosts[standby], records)):
+        if strict:
+            raise ConfigError(
+                f"Cannot tell which site is active: {doubt} Nothing was changed. If you know that site "
+                f"{active.upper()} is active, run this again with -e vault_active_site={active}."
+            )
+        warnings.append(f"Assuming that site {active.upper()} is active, but {doubt}")
+    if active != record["active"] and any(records.values()):
+        warnings.append(f"Acting on site {active.upper()}, although the newest record names site {standby.upper()}.")
+    if returned := ", ".join(
+        host
+        for site, names in hosts.items()
+        for host in names
+        if host in running and "follows" in record and must_stay_stopped(record, site, host)
+    ):
+        warnings.append(
+            f"The server is running on {returned}, where it must stay stopped. It may accept writes that the active "
+            f"site never gets. Run {_PLAYBOOKS[record['active']]} again to stop it."
+        )
+    sites = Sites(
+        active=active,
+        group=GROUPS[active],
+        hosts=hosts[active],
+        standby_hosts=hosts[standby],
+        record=record,
+        records=records,
+        running=running,
+    )
+    return sites, warnings
+
+
+def _read_answers(outputs: Mapping[str, str]) -> tuple[dict[str, SiteRecord | None], list[str], list[str]]:
+    """Return the records, the hosts with a running server, and warnings. An unreadable record is no answer."""
+    records: dict[str, SiteRecord | None] = {}
+    running, warnings = [], []
+    for host, output in outputs.items():
+        if not (answer := _ANSWER.search(output)):
+            continue
+        if {"active", "activating", "reloading"} & set(answer[1].split()):
+            running.append(host)
+        try:
+            records[host] = None if answer[2] is None else check_record(json.loads(answer[2]), RECORD_FILE)
+        except ValueError:
+            warnings.append(f"Ignoring {host}: {RECORD_FILE} is not readable for the remote user, or is not JSON.")
+        except FileError as error:
+            warnings.append(f"Ignoring {host}: {error}")
+    return records, running, warnings
+
+
+def _find_doubt(record: SiteRecord, standby: list[str], records: Mapping[str, object]) -> str:
+    """Return why the record may not be the last word. A failover always reaches the hosts of its target."""
+    if not record["complete"]:
+        return f"the switch to site {record['active'].upper()} is unfinished. Run {_PLAYBOOKS[record['active']]} again."
+    if standby and not any(host in records for host in standby) and not set(standby) <= set(record["outdated"]):
+        return f"no host of the other site answers ({', '.join(standby)}), and a failover may have made it active."
+    return ""
