@@ -30,7 +30,7 @@ attributes:
 options:
   config:
     description:
-      - Configuration of the scan, as in C(/etc/custodes/detect.json). docs/guides/host-detection.md describes the
+      - Configuration of the scan, as in C(/etc/custodes/detect.json). The role C(host_detection) describes the
         options.
       - Defaults to the content of O(path), if that file exists.
     type: dict

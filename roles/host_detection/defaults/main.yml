@@ -3,7 +3,7 @@
 host_detection_state: present
 host_detection_purge: false
 
-# Scanner settings. docs/guides/host-detection.md describes every option.
+# Scanner settings. meta/argument_specs.yml describes every option.
 host_detection_processes: {}
 host_detection_listeners: {}
 host_detection_persistence: {}

@@ -4,7 +4,7 @@ argument_specs:
     short_description: Scan a host for signs of an intruder every five minutes
     description:
       - Installs the agent and a systemd timer that runs C(custodes detect). The role needs only one task per host.
-      - C(docs/guides/host-detection.md) describes the keys of the dictionary options. Unknown keys are rejected.
+      - C(docs/guides/host-detection.md) has examples. Unknown keys are rejected.
     options:
       host_detection_state:
         description: >-
@@ -20,14 +20,15 @@ argument_specs:
       host_detection_processes:
         description: >-
           Additional indicators of a suspicious process. The keys are C(miner_names), C(pool_ports), C(pool_names),
-          C(temporary_directories), C(defaults), C(network_namespaces).
+          C(temporary_directories), C(defaults), C(network_namespaces). Your lists extend the built-in ones.
         type: dict
         default: {}
       host_detection_listeners:
         description: >-
           Ports that are allowed to be open. The keys are C(allowed), C(defaults) (whether to accept well-known packaged servers)
-          and C(udp_ephemeral). C(allowed) is a list of entries with C(port), C(protocol), C(address), C(user),
-          C(program), C(reason) and C(expires).
+          and C(udp_ephemeral) (whether to also check the UDP ports that the kernel assigns to clients).
+          C(allowed) is a list of entries with C(port), C(protocol) (V(tcp), V(udp), V(raw) or V(packet)), C(address), C(user),
+          C(program), C(reason) and C(expires). C(program) still matches after a package update has replaced the running program.
         type: dict
         default: {}
       host_detection_persistence:
@@ -57,7 +58,7 @@ argument_specs:
             type: str
             required: true
           expires:
-            description: Last day on which the entry applies, such as V(2027-01-01). By default, the entry never expires.
+            description: Last day on which the entry applies, such as V(2027-01-01). The scan reports an expired entry.
             type: str
       host_detection_infrastructure:
         description: >-
@@ -66,11 +67,14 @@ argument_specs:
         type: dict
         default: {}
       host_detection_delivery:
-        description: >-
-          Webhooks that receive critical findings, and the other findings while the log store is not ready.
-          The keys are C(when), C(to), C(min_severity),
-          C(hold_seconds), C(spool_max), C(destinations). To keep a destination option secret, add C(_credential) to its
-          name (for example, C(url_credential)) and set it to the name of an entry in O(host_detection_credentials).
+        description:
+          - Webhooks that receive the findings. C(destinations) lists them in order of preference.
+          - With C(when=auto), the default, the agent always sends critical events. It sends the others only while the log store is not ready,
+            or if there is no C(log_store). V(degraded) holds critical events too, and V(always) ignores the log store.
+            A held event counts as delivered if the log store stays ready for C(hold_seconds) (default 600).
+          - C(to=first) tries the destinations until one accepts the event, and C(to=all) sends it to every destination.
+          - C(min_severity) is the lowest severity to send (default V(medium)). C(spool_max) limits the queued events (default 1000).
+          - To keep a destination option secret, add C(_credential) to its name, and set it to a key of O(host_detection_credentials).
         type: dict
         default: {}
       host_detection_credentials:
@@ -127,7 +131,9 @@ argument_specs:
         type: int
         default: 5
       host_detection_metrics_directory:
-        description: Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
+        description: >-
+          Directory that the node_exporter textfile collector reads. If empty, no metrics are written. Outside of C(/var/lib/prometheus),
+          only root may write to its parent directories, because a link in place of the directory prevents the service from starting.
         type: str
         default: /var/lib/prometheus/node-exporter
       host_detection_python:
