@@ -76,7 +76,6 @@ class Situation:
         series: the values by series.
         budget: maximum seconds from the fault to the receiver.
         threshold: the meaning of the alert's threshold, if it has one.
-        measured: seconds from the fault to the receiver in the benchmark.
     """
 
     alert: str
@@ -86,7 +85,6 @@ class Situation:
     series: dict[str, Any] = field(repr=False)
     budget: int = 120
     threshold: str = ""
-    measured: int | None = None
 
     def simulate(self) -> Iterator[Series]:
         """Yield all series, including `up`, for the clusters ALERT and ALERT-near-miss."""

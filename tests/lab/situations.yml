@@ -13,7 +13,6 @@ situations:
   - alert: PrometheusDown
     fault: The other Prometheus stops
     near_miss: Two scrapes fail
-    measured: 33
     budget: 60
     job: prometheus
     series:
@@ -22,7 +21,6 @@ situations:
   - alert: PrometheusNotIngesting
     fault: Prometheus stores no samples
     near_miss: Ingestion pauses for 30 s
-    measured: 83
     job: prometheus
     series:
       'prometheus_tsdb_head_samples_appended_total{type="float"}': ["+100", "+0", "+0 +0 +0 +100"]
@@ -30,7 +28,6 @@ situations:
   - alert: PrometheusStorageFailing
     fault: Writes to the WAL fail
     near_miss: No write fails
-    measured: 14
     job: prometheus
     series:
       prometheus_tsdb_wal_writes_failed_total: ["+0", "+1", "+0"]
@@ -38,7 +35,6 @@ situations:
   - alert: PrometheusCompactionFailing
     fault: One compaction fails
     near_miss: No compaction fails
-    measured: 24
     job: prometheus
     series:
       prometheus_tsdb_compactions_failed_total: [0, 1, 0]
@@ -46,7 +42,6 @@ situations:
   - alert: PrometheusSamplesRejected
     fault: Each scrape has samples that are out of order
     near_miss: One scrape has such samples
-    measured: 54
     threshold: scrapes with rejected samples in 5 minutes
     job: prometheus
     series:
@@ -55,7 +50,6 @@ situations:
   - alert: PrometheusRemoteWriteFailing
     fault: The remote storage stops accepting samples
     near_miss: The remote storage is 20 s behind
-    measured: 103
     threshold: seconds behind
     job: prometheus
     series:
@@ -65,7 +59,6 @@ situations:
   - alert: PrometheusDiscoveryFailing
     fault: Service discovery keeps failing
     near_miss: One refresh fails
-    measured: 74
     threshold: failed refreshes
     job: prometheus
     series:
@@ -74,7 +67,6 @@ situations:
   - alert: PrometheusRuleEvaluationFailing
     fault: A rule fails in every evaluation
     near_miss: One evaluation fails
-    measured: 54
     threshold: failed evaluations in 5 minutes
     job: prometheus
     series:
@@ -83,7 +75,6 @@ situations:
   - alert: PrometheusRuleEvaluationsMissed
     fault: A rule group takes twice its interval
     near_miss: Prometheus pauses for 25 s
-    measured: 74
     threshold: delays in 10 minutes
     job: prometheus
     series:
@@ -92,7 +83,6 @@ situations:
   - alert: PrometheusNotificationsFailing
     fault: An Alertmanager refuses the alerts of each minute
     near_miss: One notification fails
-    measured: 84
     threshold: failures in 3 minutes
     job: prometheus
     series:
@@ -101,7 +91,6 @@ situations:
   - alert: MonitoringConfigRejected
     fault: Prometheus rejects a reload
     near_miss: The next reload succeeds within 20 s
-    measured: 44
     job: prometheus
     series:
       prometheus_config_last_reload_successful: [1, 0, "0 0 1"]
@@ -109,7 +98,6 @@ situations:
   - alert: MonitoringTargetDown
     fault: An exporter stops
     near_miss: Three scrapes fail
-    measured: 44
     job: node
     series:
       up: [1, 0, "0 0 0 1"]
@@ -117,7 +105,6 @@ situations:
   - alert: MonitoringTargetVanished
     fault: Service discovery loses the last target of a job
     near_miss: A pod is replaced by one with a new address
-    measured: 93
     job: loki
     series:
       up: [1, null, null]
@@ -126,7 +113,6 @@ situations:
   - alert: MonitoringTargetFlapping
     fault: A service is down for 20 s in every 40 s
     near_miss: A service restarts twice
-    measured: 93
     threshold: outages or restarts in 10 minutes
     job: loki
     series:
@@ -135,7 +121,6 @@ situations:
   - alert: HostClockSkew
     fault: A clock jumps by one minute
     near_miss: A clock is off by 3 s
-    measured: 84
     threshold: seconds
     job: node
     series:
@@ -144,7 +129,6 @@ situations:
   - alert: HostClockNotSynchronized
     fault: No time server answers
     near_miss: The time server is unreachable for 30 s
-    measured: 624
     budget: 660
     job: node
     series:
@@ -154,7 +138,6 @@ situations:
   - alert: FilesystemFillingUp
     fault: A disk will be full in one hour
     near_miss: One large file is written
-    measured: 784
     threshold: time until the disk is full
     budget: 900
     job: node
@@ -166,7 +149,6 @@ situations:
   - alert: FilesystemAlmostFull
     fault: 3% of a disk is free
     near_miss: 8% is free
-    measured: 84
     threshold: free share
     job: node
     series:
@@ -177,7 +159,6 @@ situations:
   - alert: AlertmanagerDown
     fault: Alertmanager stops
     near_miss: Two scrapes fail
-    measured: 44
     budget: 60
     job: alertmanager
     series:
@@ -186,7 +167,6 @@ situations:
   - alert: AlertmanagerClusterOutOfSync
     fault: Two Alertmanagers do not see each other
     near_miss: They rejoin within 30 s
-    measured: 74
     job: alertmanager
     series:
       alertmanager_cluster_members: [2, 1, "1 1 1 2"]
@@ -195,7 +175,6 @@ situations:
   - alert: AlertmanagerDeliveryFailing
     fault: A receiver refuses every request
     near_miss: One request fails
-    measured: 54
     job: alertmanager
     series:
       'alertmanager_notification_requests_failed_total{integration="webhook"}': ["+0", "+1", "+0.1 +0"]
@@ -203,7 +182,6 @@ situations:
   - alert: VaultDown
     fault: A node stops
     near_miss: Two scrapes fail
-    measured: 34
     budget: 60
     job: vault
     series:
@@ -212,7 +190,6 @@ situations:
   - alert: VaultSealed
     fault: A node is sealed
     near_miss: A node unseals within 20 s
-    measured: 34
     budget: 60
     job: vault
     series:
@@ -221,7 +198,6 @@ situations:
   - alert: VaultNoLeader
     fault: Quorum is lost
     near_miss: An election takes 30 s
-    measured: 44
     job: vault
     series:
       vault_core_active: [1, 0, "0 0 0 1"]
@@ -229,7 +205,6 @@ situations:
   - alert: VaultMultipleLeaders
     fault: Two nodes with the same cluster label are active
     near_miss: A failover overlaps for 30 s
-    measured: 84
     job: vault
     series:
       'vault_core_active{instance="host-2"}': [0, 1, "1 1 1 0"]
@@ -237,7 +212,6 @@ situations:
   - alert: VaultNodeLost
     fault: A node has lost its data
     near_miss: A node is a standby
-    measured: 44
     job: vault-health
     series:
       'probe_http_status_code{instance="host-2"}': [429, 501, 429]
@@ -245,7 +219,6 @@ situations:
   - alert: VaultAutopilotUnhealthy
     fault: A follower stays down
     near_miss: A follower restarts within 30 s
-    measured: 74
     job: vault
     series:
       vault_autopilot_healthy: [1, 0, "0 0 0 1"]
@@ -253,7 +226,6 @@ situations:
   - alert: VaultNoFailureTolerance
     fault: One of three voters is lost
     near_miss: One of five voters is lost
-    measured: 74
     threshold: voters that the cluster must be able to lose
     job: vault
     series:
@@ -262,7 +234,6 @@ situations:
   - alert: VaultAuditFailing
     fault: No audit device accepts requests
     near_miss: The counter appears with the value 0
-    measured: 14
     job: vault
     series:
       vault_audit_log_request_failure: [null, "+1", 0]
@@ -270,7 +241,6 @@ situations:
   - alert: LogPipelineDown
     fault: A backend fails while a host logs one line in 3 minutes
     near_miss: The backend accepts these lines
-    measured: 44
     job: fluent-bit
     series:
       'fluentbit_input_records_total{name="tail.0"}': ["+0", &every-3-minutes "+0.1 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 +0 ...", *every-3-minutes]
@@ -280,7 +250,6 @@ situations:
   - alert: LogPipelinePrimaryLagging
     fault: The primary backend takes 10% of the lines
     near_miss: It takes 60%
-    measured: 54
     threshold: delivered share
     job: fluent-bit
     series:
@@ -289,7 +258,6 @@ situations:
   - alert: LogPipelineSecondaryLagging
     fault: The secondary backend takes 10% of the lines
     near_miss: It takes 60%
-    measured: 54
     threshold: delivered share
     job: fluent-bit
     series:
@@ -298,7 +266,6 @@ situations:
   - alert: LogPipelineOutputMissing
     fault: The secondary output is removed
     near_miss: Fluent Bit reloads within 30 s
-    measured: 84
     job: fluent-bit
     series:
       'fluentbit_output_proc_records_total{name="secondary"}': ["+10", null, "~ ~ ~ +10"]
@@ -306,7 +273,6 @@ situations:
   - alert: LogPipelineRecordsDropped
     fault: A full queue drops records
     near_miss: No record is dropped
-    measured: 14
     job: fluent-bit
     series:
       'fluentbit_output_dropped_records_total{name="primary"}': ["+0", "+1", "+0"]
@@ -314,7 +280,6 @@ situations:
   - alert: LogPipelineInputStalled
     fault: Fluent Bit cannot store records
     near_miss: It stalls for 30 s
-    measured: 84
     job: fluent-bit
     series:
       'fluentbit_input_records_total{name="heartbeat"}': ["+0.2", "+0", "+0 +0 +0 +0.2"]
@@ -322,7 +287,6 @@ situations:
   - alert: LogPipelineInputSilent
     fault: A busy input stops
     near_miss: A quiet input gets one burst of lines
-    measured: 3666
     threshold: scrapes with new records in the hour before the silence
     budget: 3720
     job: fluent-bit
@@ -333,7 +297,6 @@ situations:
   - alert: LogPipelineQueueFilling
     fault: A queue is 80% full
     near_miss: It is 70% full
-    measured: 54
     threshold: free share
     job: fluent-bit
     series:
@@ -342,7 +305,6 @@ situations:
   - alert: LogPipelineDiskLow
     fault: 8% of the disk of a log host is free
     near_miss: 12% is free
-    measured: 54
     threshold: free share
     job: fluent-bit
     series:
@@ -353,7 +315,6 @@ situations:
   - alert: LogPipelineDiskFull
     fault: The disk of a log host is full
     near_miss: 100 MB are free
-    measured: 34
     job: fluent-bit
     series:
       'node_filesystem_avail_bytes{job="node",mountpoint="/"}': [4000000000, 0, 100000000]
@@ -363,7 +324,6 @@ situations:
   - alert: LogPipelineRetrying
     fault: A backend keeps refusing some records
     near_miss: It refuses one request
-    measured: 1825
     budget: 1920
     job: fluent-bit
     series:
@@ -372,7 +332,6 @@ situations:
   - alert: LogPipelineUploadFailing
     fault: Uploads to S3 fail
     near_miss: No upload fails
-    measured: 14
     job: fluent-bit
     series:
       'fluentbit_output_errors_total{name="s3"}': ["+0", "+1", "+0"]
@@ -380,7 +339,6 @@ situations:
   - alert: LogPipelineDeadLetters
     fault: The dead-letter queue has records
     near_miss: The queue is empty
-    measured: 24
     job: node
     series:
       'log_dead_letters_bytes{name="primary"}': [0, 4096, 0]
@@ -388,7 +346,6 @@ situations:
   - alert: LogPipelineDeadLetterLimit
     fault: The timer has not run for 10 minutes
     near_miss: It ran 2 minutes ago
-    measured: 14
     job: node
     series:
       log_dead_letters_last_run_timestamp_seconds: ["now-30", "now-601", "now-120"]
@@ -396,7 +353,6 @@ situations:
   - alert: LokiNotReady
     fault: Loki stops
     near_miss: Three scrapes fail
-    measured: 44
     job: loki
     series:
       up: [1, 0, "0 0 0 1"]
@@ -404,7 +360,6 @@ situations:
   - alert: LokiRequestsFailing
     fault: A third of the pushes fail
     near_miss: 2% fail
-    measured: 64
     threshold: failed share
     job: loki
     series:
@@ -414,7 +369,6 @@ situations:
   - alert: LokiDiscardingSamples
     fault: Loki discards lines every 3 minutes
     near_miss: Loki discards no line
-    measured: 24
     threshold: discarded lines in 2 minutes
     job: loki
     series:
@@ -423,7 +377,6 @@ situations:
   - alert: LokiStorageFailing
     fault: The object store refuses chunks
     near_miss: One flush fails
-    measured: 34
     threshold: scrapes with failed flushes in 10 minutes
     job: loki
     series:
@@ -432,7 +385,6 @@ situations:
   - alert: LokiCanaryMissingEntries
     fault: loki-canary misses a line every 3 minutes
     near_miss: It finds every line
-    measured: 24
     threshold: missing lines in 5 minutes
     job: loki-canary
     series:
@@ -441,7 +393,6 @@ situations:
   - alert: CertificateNotReady
     fault: cert-manager cannot issue a certificate
     near_miss: The issuance takes 30 s
-    measured: 74
     job: cert-manager
     series:
       'certmanager_certificate_ready_status{name="shop",condition="False"}': [0, 1, "1 1 1 0"]
@@ -449,7 +400,6 @@ situations:
   - alert: CertificateRenewalFailing
     fault: A fifth of the lifetime of a certificate file is left
     near_miss: A third is left
-    measured: 44
     threshold: remaining share of the lifetime of a file or Secret
     job: x509-certificate-exporter
     series:
@@ -459,7 +409,6 @@ situations:
   - alert: CertificateExpiring
     fault: www.example.ca.crt expires in 13 days
     near_miss: It expires in 15 days
-    measured: 54
     threshold: remaining time
     job: x509-certificate-exporter
     series:
@@ -469,7 +418,6 @@ situations:
   - alert: CertificateAuthorityExpiring
     fault: ca.crt expires in 89 days
     near_miss: www.example.ca.crt expires in 89 days
-    measured: 44
     threshold: remaining time
     job: x509-certificate-exporter
     series:
@@ -479,7 +427,6 @@ situations:
   - alert: VaultSnapshotStale
     fault: The last snapshot is 26 hours old
     near_miss: It is 25 hours old
-    measured: 619
     threshold: age
     budget: 660
     job: node
@@ -489,7 +436,6 @@ situations:
   - alert: VaultSnapshotFailed
     fault: A backup fails
     near_miss: A standby skips the backup
-    measured: 19
     job: node
     series:
       'vault_snapshot_last_run_result{result="failed"}': [0, 1, 0]
@@ -515,7 +461,6 @@ situations:
   - alert: VaultSnapshotDestinationFailed
     fault: An optional destination fails
     near_miss: The whole backup fails
-    measured: 19
     job: node
     series:
       'vault_snapshot_destination_success{destination="s3"}': [1, 0, 0]
@@ -524,7 +469,6 @@ situations:
   - alert: VaultSnapshotShrinking
     fault: A snapshot is flagged
     near_miss: No snapshot is flagged
-    measured: 19
     job: node
     series:
       'vault_snapshot_last_run_result{result="flagged"}': [0, 1, 0]
@@ -532,7 +476,6 @@ situations:
   - alert: VaultSnapshotMetricsMissing
     fault: The timer has not run for 26 hours
     near_miss: It ran 25 hours ago
-    measured: 3619
     threshold: age
     budget: 3660
     job: node
@@ -543,7 +486,6 @@ situations:
   - alert: HostDetectionSilent
     fault: The last scan is 15 minutes old
     near_miss: It is 11 minutes old
-    measured: 19
     threshold: age
     job: node
     series:
@@ -552,7 +494,6 @@ situations:
   - alert: HostDetectionMissing
     fault: The metrics file is removed
     near_miss: It is missing for 30 s
-    measured: 919
     budget: 960
     job: node
     series:
@@ -561,7 +502,6 @@ situations:
   - alert: HostDetectionFailed
     fault: Scans keep failing
     near_miss: The next scan succeeds
-    measured: 619
     budget: 660
     job: node
     series:
@@ -570,7 +510,6 @@ situations:
   - alert: HostDetectionFinding
     fault: A scan has a critical finding
     near_miss: The finding has medium severity
-    measured: 19
     job: node
     series:
       'host_detection_findings{rule="r",severity="critical"}': [0, 1, 0]
@@ -579,7 +518,6 @@ situations:
   - alert: HostDetectionBlind
     fault: Scans cannot read a location
     near_miss: The next scan can read it
-    measured: 929
     threshold: locations
     budget: 960
     job: node
@@ -589,7 +527,6 @@ situations:
   - alert: HostDetectionUndelivered
     fault: A webhook rejects a finding
     near_miss: A finding waits for 30 s
-    measured: 19
     job: node
     series:
       host_detection_delivery_rejected: [0, 1, 0]
@@ -598,7 +535,6 @@ situations:
   - alert: HostDetectionRebaselined
     fault: The baseline is replaced
     near_miss: The baseline is unchanged
-    measured: 29
     job: node
     series:
       host_detection_baseline_timestamp_seconds: ["fault-9000", "fault+0", "fault-9000"]
@@ -606,7 +542,6 @@ situations:
   - alert: DrillOverdue
     fault: A part last passed 100 days ago
     near_miss: It passed 92 days ago
-    measured: 19
     threshold: age
     job: node
     series:
@@ -615,7 +550,6 @@ situations:
   - alert: DrillFindingsOpen
     fault: Findings are open after 60 days
     near_miss: They are open after 59 days
-    measured: 19
     threshold: age
     job: node
     series:
@@ -625,7 +559,6 @@ situations:
   - alert: VaultRequestsFailing
     fault: Every other run of the canary fails
     near_miss: Every run succeeds
-    measured: 20
     job: node
     series:
       'vault_canary_step_failed{vault="prod",step="login"}': [0, "1 1 1 1 1 1 0 0 0 0 0 0 ...", 0]
@@ -656,7 +589,6 @@ situations:
   - alert: VaultCanarySilent
     fault: The canary stops running
     near_miss: One run is skipped
-    measured: 311
     threshold: seconds since the last run
     budget: 360
     job: node

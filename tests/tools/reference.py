@@ -137,12 +137,11 @@ def coverage() -> str:
 
 def alerts() -> str:
     """Return the table of the tested situations."""
-    rows = ["| situation | alert | measured | budget | does not fire when |", "| --- | --- | --- | --- | --- |"]
+    rows = ["| situation | alert | budget | does not fire when |", "| --- | --- | --- | --- |"]
     for case in SITUATIONS:
         page = re.sub(r"(?<=.)(?=[A-Z])", "-", case.alert).lower()
         link = f"[`{case.alert}`](../runbooks/alerts/{page}.md)"
-        measured = "not measured" if case.measured is None else f"{case.measured} s"
-        rows.append(f"| {case.fault} | {link} | {measured} | {case.budget} s | {case.near_miss} |")
+        rows.append(f"| {case.fault} | {link} | {case.budget} s | {case.near_miss} |")
     return "\n".join(rows) + "\n"
 
 
