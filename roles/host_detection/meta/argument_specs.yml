@@ -6,21 +6,26 @@ argument_specs:
       - Installs the agent and a systemd timer that runs C(custodes detect). The role needs only one task per host.
       - C(docs/guides/host-detection.md) has examples. Unknown keys are rejected.
     options:
-      host_detection_state:
+      host_detection_delivery:
+        description:
+          - Webhooks that receive the findings. C(destinations) lists them in order of preference.
+          - With C(when=auto), the default, the agent always sends critical events. It sends the others only while the log store is not ready,
+            or if there is no C(log_store). V(degraded) holds critical events too, and V(always) ignores the log store.
+            A held event counts as delivered if the log store stays ready for C(hold_seconds) (default 600).
+          - C(to=first) tries the destinations until one accepts the event, and C(to=all) sends it to every destination.
+          - C(min_severity) is the lowest severity to send (default V(medium)). C(spool_max) limits the queued events (default 1000).
+          - To keep a destination option secret, add C(_credential) to its name, and set it to a key of O(host_detection_credentials).
+        type: dict
+        default: {}
+      host_detection_credentials:
+        description: Secrets, keyed by name. Only root can read them (mode 0600); systemd passes them to the service.
+        type: dict
+        no_log: true
+        default: {}
+      host_detection_infrastructure:
         description: >-
-          V(absent) removes host detection. It also removes the agent, unless another agent command is configured.
-          Findings are kept.
-        type: str
-        choices: [present, absent]
-        default: present
-      host_detection_purge:
-        description: Whether O(host_detection_state=absent) also removes the baseline, the recorded findings and the logs.
-        type: bool
-        default: false
-      host_detection_processes:
-        description: >-
-          Additional indicators of a suspicious process. The keys are C(miner_names), C(pool_ports), C(pool_names),
-          C(temporary_directories), C(defaults), C(network_namespaces). Your lists extend the built-in ones.
+          Servers and certificates that this host checks. The keys are C(log_store), C(vault), C(prometheus),
+          C(alertmanager), C(certificates) and C(timeout) (in seconds).
         type: dict
         default: {}
       host_detection_listeners:
@@ -31,14 +36,6 @@ argument_specs:
           C(program), C(reason) and C(expires). C(program) still matches after a package update has replaced the running program.
         type: dict
         default: {}
-      host_detection_persistence:
-        description: Locations to scan for persistence mechanisms. The keys are C(setuid_directories) and C(skip_directories).
-        type: dict
-        default: {}
-      host_detection_accept_package_changes:
-        description: Whether to lower the severity of a finding to C(info) if the changed file matches an installed package.
-        type: bool
-        default: true
       host_detection_allow:
         description: Findings to ignore, matched by the glob patterns in C(rule) and C(subject).
         type: list
@@ -60,28 +57,31 @@ argument_specs:
           expires:
             description: Last day on which the entry applies, such as V(2027-01-01). The scan reports an expired entry.
             type: str
-      host_detection_infrastructure:
+      host_detection_state:
         description: >-
-          Servers and certificates that this host checks. The keys are C(log_store), C(vault), C(prometheus),
-          C(alertmanager), C(certificates) and C(timeout) (in seconds).
+          V(absent) removes host detection. It also removes the agent, unless another agent command is configured.
+          Findings are kept.
+        type: str
+        choices: [present, absent]
+        default: present
+      host_detection_purge:
+        description: Whether O(host_detection_state=absent) also removes the baseline, the recorded findings and the logs.
+        type: bool
+        default: false
+      host_detection_processes:
+        description: >-
+          Additional indicators of a suspicious process. The keys are C(miner_names), C(pool_ports), C(pool_names),
+          C(temporary_directories), C(defaults), C(network_namespaces). Your lists extend the built-in ones.
         type: dict
         default: {}
-      host_detection_delivery:
-        description:
-          - Webhooks that receive the findings. C(destinations) lists them in order of preference.
-          - With C(when=auto), the default, the agent always sends critical events. It sends the others only while the log store is not ready,
-            or if there is no C(log_store). V(degraded) holds critical events too, and V(always) ignores the log store.
-            A held event counts as delivered if the log store stays ready for C(hold_seconds) (default 600).
-          - C(to=first) tries the destinations until one accepts the event, and C(to=all) sends it to every destination.
-          - C(min_severity) is the lowest severity to send (default V(medium)). C(spool_max) limits the queued events (default 1000).
-          - To keep a destination option secret, add C(_credential) to its name, and set it to a key of O(host_detection_credentials).
+      host_detection_persistence:
+        description: Locations to scan for persistence mechanisms. The keys are C(setuid_directories) and C(skip_directories).
         type: dict
         default: {}
-      host_detection_credentials:
-        description: Secrets, keyed by name. Only root can read them (mode 0600); systemd passes them to the service.
-        type: dict
-        no_log: true
-        default: {}
+      host_detection_accept_package_changes:
+        description: Whether to lower the severity of a finding to C(info) if the changed file matches an installed package.
+        type: bool
+        default: true
       host_detection_reminder_hours:
         description: Hours after which an open finding is reported again. Also accepts a duration, such as V(26h).
         type: raw

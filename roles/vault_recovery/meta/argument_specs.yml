@@ -10,11 +10,56 @@ argument_specs:
     description:
       - Each of the seven steps has its own task file, and all use these options. C(playbooks/recover_vault.yml) runs them in order.
     options:
+      vault_recovery_snapshot:
+        description:
+          - Path to a snapshot, or to a directory of snapshots, on the controller. A value with a slash is a path, unless
+            it is a URL or a name in a date folder of the store, such as V(2026-12-01/node.snap).
+          - The URL of a snapshot or a store, such as V(s3://BUCKET/PREFIX/NAME.snap), uses the credentials in O(vault_recovery_store).
+          - If O(vault_recovery_store) is set, the value can be V(latest), V(previous), a snapshot name, or an ISO 8601
+            timestamp. A timestamp selects the newest snapshot that was taken at or before it.
+        type: str
+        default: ""
+      vault_recovery_store:
+        description:
+          - Snapshot store as a URL, a path or a dictionary, like an entry in the C(stores) option of
+            M(custodes.security_dr.vault_snapshot_fetch). The snapshot is downloaded to O(vault_recovery_directory). If
+            a snapshot is invalid, the recovery uses the previous snapshot, and the recovery record lists the rejected snapshot.
+        type: raw
+        default: {}
+        no_log: true
       vault_recovery_nodes:
         description: API addresses of all nodes. The default is C(vault_api_addr) of each host in the inventory group
           C(vault).
         type: list
         elements: str
+      vault_recovery_ca_cert:
+        description: Path to a PEM file on the controller. It contains the CA certificates used to verify the nodes.
+        type: str
+      vault_recovery_auth:
+        description: >-
+          Credentials for reading the canaries from the restored cluster. Accepts the authentication options of the
+          Vault modules.
+        type: dict
+        default: {}
+        no_log: true
+      vault_recovery_canaries:
+        description: Paths of KV secrets that every node must be able to read.
+        type: list
+        elements: str
+        default: []
+      vault_recovery_key_shares:
+        description:
+          - Key shares of the source cluster (recovery key shares for auto-unseal, or unseal key shares for a Shamir seal).
+          - If the cluster uses a Shamir seal, the key shares unseal the nodes. If O(vault_recovery_auth) is empty, they
+            are also used to generate the root token that reads the canaries.
+          - A list, one string, or the output of C(operator init) as text, JSON or YAML.
+        type: raw
+        default: []
+        no_log: true
+      vault_recovery_confirm:
+        description: Name of the cluster whose data may be replaced. Only required if the cluster holds data.
+        type: str
+        default: ""
       vault_recovery_kubernetes:
         description:
           - StatefulSet that runs the nodes, with C(namespace), C(statefulset) (by default V(vault)), C(kubeconfig) and C(context).
@@ -29,20 +74,8 @@ argument_specs:
         description: Dictionary that maps the C(HOST:PORT) of a node to the C(HOST:PORT) to connect to.
         type: dict
         default: {}
-      vault_recovery_ca_cert:
-        description: Path to a PEM file on the controller. It contains the CA certificates used to verify the nodes.
-        type: str
       vault_recovery_namespace:
         description: Namespace of the canaries, in Vault Enterprise or OpenBao.
-        type: str
-        default: ""
-      vault_recovery_snapshot:
-        description:
-          - Path to a snapshot, or to a directory of snapshots, on the controller. A value with a slash is a path, unless
-            it is a URL or a name in a date folder of the store, such as V(2026-12-01/node.snap).
-          - The URL of a snapshot or a store, such as V(s3://BUCKET/PREFIX/NAME.snap), uses the credentials in O(vault_recovery_store).
-          - If O(vault_recovery_store) is set, the value can be V(latest), V(previous), a snapshot name, or an ISO 8601
-            timestamp. A timestamp selects the newest snapshot that was taken at or before it.
         type: str
         default: ""
       vault_recovery_other_stores:
@@ -54,14 +87,6 @@ argument_specs:
         description: Private age key for the stores that have C(age_recipients). If empty, the playbook prompts for it.
         type: str
         default: ""
-        no_log: true
-      vault_recovery_store:
-        description:
-          - Snapshot store as a URL, a path or a dictionary, like an entry in the C(stores) option of
-            M(custodes.security_dr.vault_snapshot_fetch). The snapshot is downloaded to O(vault_recovery_directory). If
-            a snapshot is invalid, the recovery uses the previous snapshot, and the recovery record lists the rejected snapshot.
-        type: raw
-        default: {}
         no_log: true
       vault_recovery_snapshot_candidates:
         description: Maximum number of snapshots to verify, newest first, until one is valid.
@@ -77,10 +102,6 @@ argument_specs:
         description: Whether to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
         type: bool
         default: false
-      vault_recovery_confirm:
-        description: Name of the cluster whose data may be replaced. Only required if the cluster holds data.
-        type: str
-        default: ""
       vault_recovery_origin_isolated:
         description:
           - Whether the nodes to recover are isolated from the source cluster (the cluster that the snapshot was taken
@@ -91,22 +112,6 @@ argument_specs:
             them.
         type: bool
         default: false
-      vault_recovery_key_shares:
-        description:
-          - Key shares of the source cluster (recovery key shares for auto-unseal, or unseal key shares for a Shamir seal).
-          - If the cluster uses a Shamir seal, the key shares unseal the nodes. If O(vault_recovery_auth) is empty, they
-            are also used to generate the root token that reads the canaries.
-          - A list, one string, or the output of C(operator init) as text, JSON or YAML.
-        type: raw
-        default: []
-        no_log: true
-      vault_recovery_auth:
-        description: >-
-          Credentials for reading the canaries from the restored cluster. Accepts the authentication options of the
-          Vault modules.
-        type: dict
-        default: {}
-        no_log: true
       vault_recovery_generate_root_enabled:
         description:
           - Whether the node configuration allows generating a root token from key shares. Vault 2 and newer and OpenBao
@@ -128,11 +133,6 @@ argument_specs:
         type: raw
         default: []
         no_log: true
-      vault_recovery_canaries:
-        description: Paths of KV secrets that every node must be able to read.
-        type: list
-        elements: str
-        default: []
       vault_recovery_dynamic_canaries:
         description: Paths that must issue credentials, such as C(database/creds/readonly).
         type: list

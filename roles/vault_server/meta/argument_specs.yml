@@ -8,6 +8,45 @@ argument_specs:
         time, the leader last, and only while all other nodes serve requests.
       - Refuses to change the data directory or node ID of a node that already holds data.
     options:
+      vault_server_tls_cert:
+        description: File on the controller with the node's certificate. Leave it empty if another tool writes
+          O(vault_server_tls_cert_file).
+        type: str
+        default: ""
+      vault_server_tls_key:
+        description: File on the controller with the certificate's private key. It may be encrypted with
+          C(ansible-vault).
+        type: str
+        default: ""
+      vault_server_ca_cert:
+        description:
+          - PEM file on the controller with the CA certificates of the nodes. The role copies it to the hosts, because
+            the nodes verify each other when they join.
+          - The default is C(vault_recovery_ca_cert), E(BAO_CACERT) or E(VAULT_CACERT). If all three are empty, the system trust store is used.
+        type: str
+      vault_server_seal_type:
+        description: Seal type. Only OpenBao supports V(static).
+        type: str
+        choices: [shamir, awskms, gcpckms, azurekeyvault, transit, static]
+        default: shamir
+      vault_server_seal_options:
+        description:
+          - Options of the seal stanza, such as C(region), C(kms_key_id) and C(endpoint) for V(awskms).
+          - For a multi-region key, C(kms_key_id) is the ID of the replica key in C(region).
+          - The role fails if the options contain a secret. Put secrets into O(vault_server_environment).
+        type: dict
+        default: {}
+      vault_server_environment:
+        description:
+          - Environment variables for Vault, such as the seal's credentials. They are written to a file that only root can read.
+          - A value can span multiple lines, such as a PEM certificate. Lists and dictionaries are written as JSON.
+        type: dict
+        default: {}
+        no_log: true
+      vault_server_cluster_name:
+        description: Name of the cluster. If it is empty, Vault generates a name.
+        type: str
+        default: ""
       vault_server_product:
         description: Product to install. The default is the inventory variable C(vault_product), or else V(vault).
         type: str
@@ -69,10 +108,6 @@ argument_specs:
       vault_server_log_directory:
         description: Directory on the host for Vault's logs. The default is C(/var/log/vault) or C(/var/log/openbao).
         type: path
-      vault_server_cluster_name:
-        description: Name of the cluster. If it is empty, Vault generates a name.
-        type: str
-        default: ""
       vault_server_node_id:
         description: >-
           Raft node ID. The default is C(inventory_hostname). The role refuses to change the ID of a node that already
@@ -111,40 +146,12 @@ argument_specs:
         description: HCL that is appended to the configuration.
         type: str
         default: ""
-      vault_server_ca_cert:
-        description:
-          - PEM file on the controller with the CA certificates of the nodes. The role copies it to the hosts, because
-            the nodes verify each other when they join.
-          - The default is C(vault_recovery_ca_cert), E(BAO_CACERT) or E(VAULT_CACERT). If all three are empty, the system trust store is used.
-        type: str
-      vault_server_tls_cert:
-        description: File on the controller with the node's certificate. Leave it empty if another tool writes
-          O(vault_server_tls_cert_file).
-        type: str
-        default: ""
-      vault_server_tls_key:
-        description: File on the controller with the certificate's private key. It may be encrypted with
-          C(ansible-vault).
-        type: str
-        default: ""
       vault_server_tls_cert_file:
         description: Path to the certificate on the host. The default is C(tls/server.pem) in O(vault_server_config_directory).
         type: path
       vault_server_tls_key_file:
         description: Path to the private key on the host. The default is C(tls/server.key) in O(vault_server_config_directory).
         type: path
-      vault_server_seal_type:
-        description: Seal type. Only OpenBao supports V(static).
-        type: str
-        choices: [shamir, awskms, gcpckms, azurekeyvault, transit, static]
-        default: shamir
-      vault_server_seal_options:
-        description:
-          - Options of the seal stanza, such as C(region), C(kms_key_id) and C(endpoint) for V(awskms).
-          - For a multi-region key, C(kms_key_id) is the ID of the replica key in C(region).
-          - The role fails if the options contain a secret. Put secrets into O(vault_server_environment).
-        type: dict
-        default: {}
       vault_server_protect_data:
         description: Whether to protect a node that already holds data. If enabled, the role refuses to remove the static seal
           key, and refuses to change or remove an C(audit) stanza.
@@ -161,13 +168,6 @@ argument_specs:
         description: Value of the server's C(plugin_directory) setting. Used only if O(vault_server_kms_plugin) is set.
           The default is C(/usr/local/lib/openbao-plugins).
         type: path
-      vault_server_environment:
-        description:
-          - Environment variables for Vault, such as the seal's credentials. They are written to a file that only root can read.
-          - A value can span multiple lines, such as a PEM certificate. Lists and dictionaries are written as JSON.
-        type: dict
-        default: {}
-        no_log: true
       vault_server_telemetry:
         description: Options of the C(telemetry) stanza. If empty, the stanza is omitted.
         type: dict

@@ -6,28 +6,12 @@ argument_specs:
       - Installs the snapshot agent, grants it access to Vault, and runs it with a systemd timer. The agent verifies
         each snapshot in every destination.
     options:
-      vault_rpo:
-        description:
-          - Recovery point objective, such as V(30m), and at least V(2m). If it is not set, the agent runs every night.
-          - Sets the schedule to half of this time or less, the threshold of C(VaultSnapshotStale), and the retention of destinations that have none.
-            Other variables win, and no installed retention or time limit gets shorter. See C(docs/reference/backup-rules.md).
-        type: raw
-        version_added: 1.1.0
       vault_snapshot_vault:
         description: >-
           Connection and authentication settings for the agent. Accepts the same options as the Vault modules. To pass a
           secret, append C(_credential) to the option name, as in C(secret_id_credential), and set it to a key of
           O(vault_snapshot_credentials). If neither C(auth_method) nor C(role_id) is set, the role creates an AppRole.
         type: dict
-      vault_snapshot_name:
-        description: Name of the cluster in the units, directories and metrics, if this host backs up several clusters.
-        type: str
-        default: ""
-      vault_snapshot_io_class:
-        description: I/O scheduling class of the backup.
-        type: str
-        choices: [idle, best-effort]
-        default: idle
       vault_snapshot_destinations:
         description: >-
           Snapshot stores (URLs, paths or dictionaries), in the same format as the C(destinations) option of
@@ -39,6 +23,31 @@ argument_specs:
         type: dict
         no_log: true
         default: {}
+      vault_snapshot_admin:
+        description: >-
+          Credentials used on the controller to create the policy and the AppRole. Accepts the same options as the Vault
+          modules. If empty, the role does not manage the policy or the AppRole.
+          Besides writing those, the credentials need C(update) on C(secret-id/lookup), C(secret-id-accessor/lookup) and C(secret-id-accessor/destroy)
+          below the AppRole. For a lifetime, they need C(read) and C(sudo) on C(sys/auth/approle/tune), or on C(sys/auth/token/tune) if the mount is missing.
+        type: dict
+        no_log: true
+        default: {}
+      vault_rpo:
+        description:
+          - Recovery point objective, such as V(30m), and at least V(2m). If it is not set, the agent runs every night.
+          - Sets the schedule to half of this time or less, the threshold of C(VaultSnapshotStale), and the retention of destinations that have none.
+            Other variables win, and no installed retention or time limit gets shorter. See C(docs/reference/backup-rules.md).
+        type: raw
+        version_added: 1.1.0
+      vault_snapshot_name:
+        description: Name of the cluster in the units, directories and metrics, if this host backs up several clusters.
+        type: str
+        default: ""
+      vault_snapshot_io_class:
+        description: I/O scheduling class of the backup.
+        type: str
+        choices: [idle, best-effort]
+        default: idle
       vault_snapshot_heartbeat:
         description: "Heartbeat to ping after each backup, such as C({url_credential: NAME}). See C(docs/guides/monitoring.md)."
         type: dict
@@ -74,15 +83,6 @@ argument_specs:
         description: AppRole used to log in during a recovery, such as C(auth/approle/role/recovery). The manifests record the age of its secret IDs.
         type: str
         default: ""
-      vault_snapshot_admin:
-        description: >-
-          Credentials used on the controller to create the policy and the AppRole. Accepts the same options as the Vault
-          modules. If empty, the role does not manage the policy or the AppRole.
-          Besides writing those, the credentials need C(update) on C(secret-id/lookup), C(secret-id-accessor/lookup) and C(secret-id-accessor/destroy)
-          below the AppRole. For a lifetime, they need C(read) and C(sudo) on C(sys/auth/approle/tune), or on C(sys/auth/token/tune) if the mount is missing.
-        type: dict
-        no_log: true
-        default: {}
       vault_snapshot_policy:
         description: Name of the policy.
         type: str
