@@ -64,7 +64,7 @@ class ActionModule(hidden_command.ActionModule):
             key: value for key, value in result.items() if key not in ("failed", "msg", "exception", "unreachable")
         }
         if result.get("failed") or result.get("unreachable"):
-            answer["error"] = _explain(result, host)
+            answer["error"] = explain(result, host)
             answer["host_unreachable"] = bool(result.get("unreachable"))
             target = self._task.delegate_to or (task_vars or {}).get("inventory_hostname")
             Display().warning(f"The operation '{name}' FAILED on {target}: {answer['error']}")
@@ -109,7 +109,7 @@ class ActionModule(hidden_command.ActionModule):
         return str(self.run_hidden(_CHECK_UNIT.format(unit=unit[1]) if unit else "true").get("msg", ""))
 
 
-def _explain(result: dict[str, Any], host: dict[str, Any]) -> str:
+def explain(result: dict[str, Any], host: dict[str, Any]) -> str:
     """Return the message of a failed operation. If a module could not run, only its output has the cause."""
     # If SSH allocates a terminal, the errors are in stdout.
     output = "\n".join(str(result.get(name) or "") for name in ("module_stdout", "module_stderr"))

@@ -46,6 +46,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.active_
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 
 SPEC: dict[str, dict[str, Any]] = {
     "options": {"type": "dict", "required": True},
@@ -66,6 +67,7 @@ _OPTIONS = {
     **{field.name: _TYPES[str(field.type)] for field in fields(Settings) if field.type in _TYPES},
     "kubernetes": PODS_SPEC,
     "drill": {"type": "dict"},
+    "failover": {"type": "dict"},
 }
 """Converts the variables, which -e NAME=VALUE sets as strings. The role's argument spec has validated them."""
 
@@ -127,7 +129,7 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
     if result.error_messages:
         raise RecoveryError(f"Cannot start the recovery: {'; '.join(result.error_messages)}. Nothing was changed.")
     values = {name: value for name, value in result.validated_parameters.items() if value is not None}
-    drill, store = values.pop("drill", None), values.get("store")
+    drill, failover, store = values.pop("drill", None), values.pop("failover", None), values.get("store")
     values["store"], *values["other_stores"] = map(_convert_store, [store or {}, *values.get("other_stores", ())])
     values["auth"] = clean_secrets(
         {name: _convert_login(name, value) for name, value in values.get("auth", {}).items()}
@@ -147,6 +149,12 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
     hosts = [_read_host(name, variables) for name in get_active_hosts(variables)]
     production = [_read_host(name, variables) for name in get_all_hosts(variables)]
     settings = Settings(**values, hosts=hosts, production=production)
+    if failover:
+        groups = variables["groups"]
+        members = [
+            _read_host(name, variables)._replace(site=site) for site in GROUPS for name in groups.get(GROUPS[site], ())
+        ]
+        return settings.for_failover(members, {**failover, "directory": controller_path(failover["directory"])})
     if not drill:
         return settings
     hosts = [_read_host(name, variables) for name in drill["hosts"]]

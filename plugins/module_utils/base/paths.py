@@ -94,6 +94,11 @@ def set_permissions(parent: Directory, child: Directory, mode: int, uid: int, gi
     os.fchmod(child.handle, mode)
 
 
+def set_owner(file: IO[bytes], uid: int) -> None:
+    """Give an open file to a user."""
+    os.fchown(file.fileno(), uid, -1)
+
+
 def make_temporary_directory(parent: PathName, prefix: str) -> str:
     """Create a directory with mode 0700 and a random name, and return its absolute path.
 

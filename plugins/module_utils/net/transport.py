@@ -229,11 +229,12 @@ def exchange(
     context: Optional[ssl.SSLContext],
     deadline: Deadline,
     proxy: Optional[tuple[Url, str]],
+    server_name: Optional[str] = None,
 ) -> Response:
     """Connect and send one request. `proxy` is an address and its header line with credentials, if any."""
     sock = _connect_via_proxy(*proxy, peer, deadline) if proxy else _connect(peer, deadline)
     with _guard(sock, peer, deadline):
-        stream = _start_tls(sock, context, peer, peer.host, deadline) if context else sock
+        stream = _start_tls(sock, context, peer, server_name or peer.host, deadline) if context else sock
         with closing(stream):
             return send_request(TimedSocket(stream, deadline), peer)
 

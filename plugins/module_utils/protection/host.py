@@ -17,7 +17,7 @@ from typing import Any, TypedDict
 from ..base.errors import RecoveryError
 from ..base.files import read_json, read_secret
 from ..recovery.server_config import read_options
-from ..recovery.server_process import ServerProcess, find_data_directory, find_server, read_main_pid
+from ..recovery.server_process import find_data_directory, find_server, find_unit, read_main_pid
 from ..stores import open_store
 from ..stores.options import parse_stores
 from ..vault.products import read_variable
@@ -121,22 +121,13 @@ def _inspect_server(run: Run, service: str | None, port: int) -> Server:
         return {}
     settings, seals = read_options(process)
     return {
-        "service": units.get(process.pid) or _find_unit(process, run),
+        "service": units.get(process.pid) or find_unit(process, run),
         "program": os.path.realpath(f"/proc/{process.pid}/exe").removesuffix(" (deleted)"),
         "data_path": find_data_directory(process) or "",
         "api_addr": read_variable(process.environment, "API_ADDR") or str(settings.get("api_addr") or ""),
         "node_id": read_variable(process.environment, "RAFT_NODE_ID") or str(settings.get("node_id") or ""),
         "seals": {kind: _select_seal_options(kind, seal, process.environment) for kind, seal in seals.items()},
     }
-
-
-def _find_unit(process: ServerProcess, run: Run) -> str:
-    """Return "" for a server that was started by hand, which is in the unit of something else, such as SSH."""
-    with suppress(OSError):
-        unit = Path("/proc", str(process.pid), "cgroup").read_text(encoding="utf-8").strip().rpartition("/")[2]
-        is_own = unit.endswith(".service") and read_main_pid(run, unit) == process.pid
-        return unit.removesuffix(".service") if is_own else ""
-    return ""
 
 
 def _select_seal_options(kind: str, seal: Mapping[str, Any], environment: Mapping[str, str]) -> dict[str, str]:

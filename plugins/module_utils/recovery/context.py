@@ -112,11 +112,7 @@ class Context:
 
     def connection(self, url: str, namespace: str = "") -> Connection:
         """Return the connection to a node. Vault accepts most requests of a recovery only in the root namespace."""
-        settings = self.settings
-        options = {name: settings.auth.get(name) for name in ("cert_auth_public_key", "cert_auth_private_key")}
-        options |= {"ca_cert": settings.ca_cert or None, "tls_server_name": settings.tls_server_name}
-        options |= {"resolve": settings.resolve, "kubernetes": self.run["kubernetes"], "namespace": namespace}
-        return Connection.from_options(options, url)
+        return make_connection(self.settings, url, namespace, self.run["kubernetes"])
 
     def client(self, url: str, token: str | None = None) -> VaultClient:
         """Return a client for a node."""
@@ -196,6 +192,16 @@ class Context:
     @cached_property
     def _redactor(self) -> Redactor:
         return _make_redactor(self.settings)
+
+
+def make_connection(
+    settings: Settings, url: str, namespace: str, kubernetes: dict[str, Any] | None = None
+) -> Connection:
+    """Return the connection to a node."""
+    options = {name: settings.auth.get(name) for name in ("cert_auth_public_key", "cert_auth_private_key")}
+    options |= {"ca_cert": settings.ca_cert or None, "tls_server_name": settings.tls_server_name}
+    options |= {"resolve": settings.resolve, "kubernetes": kubernetes, "namespace": namespace}
+    return Connection.from_options(options, url)
 
 
 def _make_redactor(settings: Settings) -> Redactor:

@@ -18,7 +18,17 @@ from ..base.page import Page, svg_markup
 from ..base.times import format_time, to_unix_time
 from ..snapshot.manifest import Manifest
 from .record import CanaryRead, RecoveryRecord, Step
-from .report import RECOVERED, advise, get_objective, list_other_safety_snapshots, step_detail, verdict
+from .report import (
+    RECOVERED,
+    advise,
+    describe_loss,
+    get_kind,
+    get_objective,
+    is_lossless,
+    list_other_safety_snapshots,
+    step_detail,
+    verdict,
+)
 
 REDUNDANCY_STEP = "Tolerates the loss of a node"
 """Name of the step that waits until the cluster tolerates the loss of a node."""
@@ -39,12 +49,14 @@ def html(record: RecoveryRecord, directory: str) -> str:
     manifest = record["snapshot"]["manifest"] or {}
     dynamic = [secret for secret in record["secrets"] if _is_dynamic(record, secret)]
     cluster = manifest.get("cluster_name") or "an unnamed cluster"
+    title = f"{record['product']} {get_kind(record)}{'' if 'failover' in record else f' of {cluster}'}"
     warnings = _collect_warnings(record, manifest)
     failed = record["status"] != RECOVERED
     return PAGE.render(
-        f"{record['product']} recovery of {cluster}, {_format_time(record['started_at'])}",
+        f"{title}, {_format_time(record['started_at'])}",
         advice=advise(record),
-        cluster=cluster,
+        heading=title,
+        has_lost_window=not is_lossless(record),
         directory=directory,
         dynamic=dynamic[:MAX_ROWS],
         dynamic_truncated=len(dynamic) > MAX_ROWS,
@@ -88,6 +100,7 @@ def _build_objective_rows(record: RecoveryRecord) -> list[dict[str, Any]]:
             "text": verdict(record, key),
         }
         for name, description, key in rows
+        if key == "rto" or record["snapshot"]["path"] or record["status"] != RECOVERED
         for measured, limit, met in [get_objective(record, key)]
     ]
     end_times = [_get_end_offset(record, step) for step in record["steps"] if step["name"] == REDUNDANCY_STEP]
@@ -107,6 +120,8 @@ def _build_objective_rows(record: RecoveryRecord) -> list[dict[str, Any]]:
 
 
 def _describe_snapshot_age(record: RecoveryRecord) -> str:
+    if "failover" in record and (is_lossless(record) or record["failover"]["follows"]):
+        return f"Lost writes: {describe_loss(record)}."
     if record["rpo_seconds"] is not None:
         return f"The snapshot was {duration(record['rpo_seconds'])} old."
     rpo_verdict = verdict(record, "rpo")

@@ -27,6 +27,8 @@ from .journal import Journal
 from .process import Recovery
 from .quorum.decide import decide as decide_quorum
 from .settings import Settings, needs_age_key
+from .sites import steps as sites
+from .sites.decide import decide as decide_failover
 from .state import Operation, Request, Run, Step
 from .steps import end, hosts, prepare, quorum, restore, verify
 
@@ -108,6 +110,7 @@ _ON_HOSTS: dict[Step, tuple[str, Callable[[Context], list[Operation]]]] = {
 _PROMPTS: dict[Step, Callable[[Settings], object]] = {
     Step.ASK_AGE_KEY: lambda settings: settings.typed_age_identity,
     Step.ASK_KEY_SHARES: lambda settings: settings.typed_key_shares,
+    Step.ASK_CONFIRMATION: lambda settings: settings.typed_confirmation,
     Step.ASK_TOKEN: lambda settings: settings.typed_token,
 }
 
@@ -140,6 +143,8 @@ def start(settings: Settings, terminal: Terminal, check_mode: bool = False) -> C
         "locks": [],
         "asks_age_key": settings.from_store and any(map(needs_age_key, settings.stores)),
     }
+    if settings.failover_to:
+        run["done"] = []
     context = Context(settings, Journal(directory, started["journal"], not check_mode), terminal)
     context.state["run"] = run
     context.save({"nodes": nodes})
@@ -174,6 +179,7 @@ def advance(context: Context, through: int, answers: Sequence[Mapping[str, Any]]
         FileError: the journal cannot be written, or ansible-playbook has ended.
     """
     run, changed = context.run, False
+    steps = {**_STEPS, **sites.STEPS} if context.settings.failover_to else _STEPS
     with context.cleanup:
         while not context.outcome.get("ended"):
             request = run.get("request")
@@ -183,8 +189,9 @@ def advance(context: Context, through: int, answers: Sequence[Mapping[str, Any]]
             try:
                 if not _is_ready(context, step, answers, through):
                     break
-                if step in _STEPS:
-                    _STEPS[step](context)
+                if step in steps:
+                    steps[step](context)
+                run.get("done", []).append(step.code)
                 run["step"], changed = step.code, changed or step.number in (3, 4, 5)
             except (CustodesError, OSError) as error:
                 _note_failure(context, step, error)
@@ -195,6 +202,8 @@ def advance(context: Context, through: int, answers: Sequence[Mapping[str, Any]]
 
 
 def _decide(context: Context) -> Step | None:
+    if context.settings.failover_to:
+        return decide_failover(context.state, context.observe)
     if "failure" in context.run:
         return decide(context.state, {})
     return decide_quorum(context.state) if context.settings.quorum else decide(context.state, context.observe())
@@ -211,12 +220,15 @@ def _is_ready(context: Context, step: Step, answers: Sequence[Mapping[str, Any]]
         return len(context.answers) == len(expected)
     if step in _PROMPTS:
         request = Request(step=step.code, task=step.code, title="", operations=[])
-    elif step in _ON_HOSTS and (operations := _ON_HOSTS[step][1](context)):
+    elif (work := _ON_HOSTS.get(step) or sites.ON_SITES.get(step)) and (operations := work[1](context)):
         # The ID distinguishes the answers from those to the previous request, which the playbook still has.
         request_id = secrets.token_hex(4)
         for operation in operations:
             operation["request"] = request_id
-        request = Request(step=step.code, task="on_hosts", title=_ON_HOSTS[step][0], operations=operations)
+            if step in _ON_HOSTS and context.settings.failover_to:
+                operation["settings"] = sites.describe_host(context, operation["host"])
+        task = "on_hosts" if step in _ON_HOSTS else "on_sites"
+        request = Request(step=step.code, task=task, title=work[0], operations=operations)
     else:
         return step.number <= through
     run["request"] = request
@@ -240,6 +252,8 @@ def _describe(context: Context, through: int) -> dict[str, Any]:
     locked = [lock["item"] for lock in run["locks"] if lock.get("locked") and not run["kubernetes"]]
     # A run that resumes a recovery may leave out nodes that an earlier run has locked.
     left_out = [host.name for host in settings.hosts if run["resumed"] and host.name not in run["hosts"].values()]
+    if settings.failover_to:
+        locked, left_out = run.get("site_locks", []), []
     unlock = [] if run["check_mode"] or run["kubernetes"] or end.keeps_locks(context) else [*locked, *left_out]
     result = {"ended": False, "unlock": unlock, "lock_id": run["holder"]["id"], **context.outcome}
     if result.get("failed"):

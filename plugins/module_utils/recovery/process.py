@@ -99,6 +99,9 @@ class Recovery:
                         "they can join later. To recover another cluster, use another vault_recovery_directory."
                     )
                 )
+                if failover := previous.data.get("failover"):
+                    playbook = "fail_over_vault" if failover["to"] == "b" else "fail_back_vault"
+                    advice = f"run {playbook} with the same hosts. To undo it, see the runbook vault-site-lost.md."
                 raise RecoveryError(
                     f"{self.directory} has an unfinished recovery of {', '.join(previous_nodes)}, but this recovery is "
                     f"for {', '.join(nodes)}. Nothing was changed. To finish the previous recovery, {advice}"

@@ -86,3 +86,4 @@ class RecoveryRecord(TypedDict, total=False):
     postcheck: PostcheckResult
     secrets: list[CanaryRead]
     steps: list[Step]
+    failover: dict[str, Any]

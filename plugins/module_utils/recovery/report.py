@@ -71,12 +71,15 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     taken_at = snapshot.get("taken_at")
     rpo = (started - datetime.fromisoformat(taken_at)).total_seconds() if taken_at else None
     rpo = None if rpo is not None and rpo < 0 else rpo
+    failover = data.get("failover") or {}
+    # A planned failover takes its snapshot after the last write.
+    rpo = 0.0 if failover.get("stopping") else rpo
     rpo_objective = run_result.rpo_objective
     restored = recovered or journal.restore == "done"
     product = data.get("product") or known_product(snapshot.get("manifest") or {}) or VAULT
     steps: list[Step] = data["steps"]
     server = ", ".join(data.get("server_versions") or [])
-    return {
+    record: RecoveryRecord = {
         "format": RECORD_FORMAT,
         "status": run_result.status,
         "product": product,
@@ -117,6 +120,29 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         "dynamic_canaries": data.get("dynamic_canaries") or [],
         "steps": [{**step, "detail": with_earlier_keys(step["detail"], STEP_DETAILS)} for step in steps],
     }
+    if failover:
+        record["failover"] = {
+            name: failover[name] for name in ("to", "planned", "follows", "moves", "lost", "returned")
+        }
+    return record
+
+
+def get_kind(record: RecoveryRecord) -> str:
+    """Return the name of the procedure for a title."""
+    to = record.get("failover", {}).get("to")
+    return {"a": "failback to site A", "b": "failover to site B"}.get(to, "recovery")
+
+
+def is_lossless(record: RecoveryRecord) -> bool:
+    """Return whether the record is that of a planned failover or failback, which has no lost window."""
+    return bool(record.get("failover", {}).get("planned"))
+
+
+def describe_loss(record: RecoveryRecord) -> str:
+    """Return which acknowledged writes a failover has lost."""
+    if is_lossless(record):
+        return "none, because the change was planned"
+    return "those that had not reached the new site" if record["failover"]["follows"] else "those since the snapshot"
 
 
 def list_other_safety_snapshots(record: RecoveryRecord) -> list[str]:
@@ -200,6 +226,7 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
     node_problems = [f"Found before the restore: {message}" for message in journal.get("node_problems") or []]
     if journal.get("generate_root_enabled"):
         node_problems.append("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
+    node_problems += (journal.get("failover") or {}).get("actions", ())
     return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]
 
 
@@ -223,7 +250,10 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     caveat = ", ACTION REQUIRED" if actions else ", not fully checked" if record["postcheck"]["unchecked"] else ""
     status = record["status"] + (caveat if record["status"] == RECOVERED else "")
     rows = [("Status", status + (f": {record['problem']}" if record["problem"] else ""))]
-    # Only a quorum recovery succeeds without a snapshot.
+    if "failover" in record and record["status"] == RECOVERED:
+        rows.append(("Active site", record["failover"]["to"].upper()))
+        rows += [("Lost writes", describe_loss(record))] if record["failover"]["moves"] else []
+    # Only a quorum recovery and a failover of OpenBao succeed without a snapshot.
     if snapshot["path"] or record["status"] != RECOVERED:
         chosen = f"{snapshot['path']}, taken {snapshot['taken_at'] or 'at an unknown time'}"
         rows.append(("Snapshot", chosen if snapshot["path"] else "no snapshot was chosen"))
@@ -244,7 +274,7 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
         rows.append(("Canaries read", placeholder))
     rows += [("ACTION REQUIRED", action) for action in actions]
     rows += [("Not checked", subject) for subject in record["postcheck"]["unchecked"]]
-    if record["status"] == RECOVERED and snapshot["path"]:
+    if record["status"] == RECOVERED and snapshot["path"] and not is_lossless(record):
         rows.append(("Security", f"Access that was withdrawn after the snapshot is valid again. {advise(record)}"))
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
@@ -277,7 +307,7 @@ def result_lines(record: RecoveryRecord) -> list[str]:
 
 def markdown(record: RecoveryRecord) -> str:
     """Return the record as a Markdown page for the incident records."""
-    title = escape_markdown(f"{record['product']} recovery of {record['started_at']}")
+    title = escape_markdown(f"{record['product']} {get_kind(record)} of {record['started_at']}")
     lines = [f"# {title}", "", "| | |", "| --- | --- |"]
     rows = [*_build_verdict_rows(record), ("Operator", record["operator"]), ("Runs", record["runs"])]
     lines += [markdown_row(*row) for row in rows]

@@ -58,6 +58,30 @@ def read_main_pid(run: Callable[[Sequence[str]], tuple[int, str]], service: str 
     return int(output) if output.strip().isdecimal() else 0
 
 
+def find_unit(process: ServerProcess, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+    """Return "" for a server that was started by hand, which is in the unit of something else, such as SSH."""
+    with suppress(OSError):
+        unit = Path("/proc", str(process.pid), "cgroup").read_text(encoding="utf-8").strip().rpartition("/")[2]
+        is_own = unit.endswith(".service") and read_main_pid(run, unit) == process.pid
+        return unit.removesuffix(".service") if is_own else ""
+    return ""
+
+
+def list_ports(server: ServerProcess) -> list[int]:
+    """Return the TCP ports on which the server listens. Raises OSError."""
+    sockets = set()
+    for handle in Path("/proc", str(server.pid), "fd").iterdir():
+        with suppress(OSError):
+            sockets.add(str(handle.readlink()))
+    return [port for name, port in _list_listeners().items() if name in sockets]
+
+
+def _list_listeners() -> dict[str, int]:
+    """Return the port of each listening TCP socket, by the target of its link in /proc/PID/fd."""
+    rows = [line.split() for table in Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
+    return {f"socket:[{row[9]}]": int(row[1].rpartition(":")[2], 16) for row in rows if row[3] == "0A"}
+
+
 def find_data_directory(server: ServerProcess) -> str | None:
     """Return the directory of the Raft database that the server has open, if this host sees it at the same path."""
     with suppress(OSError):
@@ -170,8 +194,7 @@ def _is_trusted(pid: int) -> bool:
 
 def _find_listener(port: int) -> int | None:
     """Return the ID of the process that listens on the port. Return None unless exactly one process does."""
-    rows = [line.split() for table in Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
-    sockets = {f"socket:[{row[9]}]" for row in rows if row[3] == "0A" and row[1].endswith(f":{port:04X}")}
+    sockets = {name for name, own in _list_listeners().items() if own == port}
     pids = set()
     for process in Path("/proc").iterdir():
         with suppress(OSError):

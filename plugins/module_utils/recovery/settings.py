@@ -28,7 +28,7 @@ AUTH_OPTIONS = (
 class Host(NamedTuple):
     """An inventory host, with its variables vault_api_addr, vault_product and vault_quorum_node_id.
 
-    `transit_url` is the address of its transit seal.
+    `transit_url` is the address of its transit seal. `site` is ``a`` or ``b`` in a failover.
     """
 
     name: str
@@ -36,6 +36,7 @@ class Host(NamedTuple):
     product: str = ""
     transit_url: str = ""
     node_id: str = ""
+    site: str = ""
 
 
 @dataclass(frozen=True, repr=False)
@@ -47,6 +48,7 @@ class Settings:
         production: the hosts of both sites, on which the source cluster may still run.
         drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
         quorum: whether to recover the quorum. The other ``quorum_`` options are variables of the role vault_quorum.
+        failover_to: the site that a failover makes active. See `for_failover`.
         lock_id: ID of the locks on the nodes. By default, the journal has it.
         ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
         typed_key_shares, typed_age_identity, typed_token: the operator's answers to the prompts. None until the prompt.
@@ -94,8 +96,14 @@ class Settings:
     quorum_lost: list[str] = field(default_factory=list)
     quorum_data_path: str = ""
     quorum_wait_timeout: float = 120.0
+    failover_to: str = ""
+    failover_confirm: str = ""
+    failover_lost: list[str] = field(default_factory=list)
+    failover_command: str = ""
+    failover_planned_only: bool = False
     lock_id: str = ""
     ask_token: bool = False
+    typed_confirmation: str | None = None
     typed_token: str | None = None
     typed_key_shares: str | None = None
     typed_age_identity: str | None = None
@@ -155,6 +163,36 @@ class Settings:
             redundancy_timeout=1,
         )
 
+    def for_failover(self, members: list[Host], options: Mapping[str, Any]) -> Settings:
+        """Return the settings that make a site active. `members` are both sites' hosts. Raises RecoveryError."""
+        lost = options.get("lost") or []
+        lost = re.findall(r"[^\s,\[\]'\"]+", lost) if isinstance(lost, str) else [*map(str, lost)]
+        hosts = [host for host in members if host.site == options["to"] and host.name not in lost]
+        urls, problem = [host.url for host in members], ""
+        if self.kubernetes or {host.site for host in members} != {"a", "b"}:
+            problem = "it needs hosts in the inventory groups 'vault' and 'vault_site_b'. Kubernetes is not covered."
+        elif "" in urls or len(set(urls)) < len(urls):
+            problem = "each host needs a vault_api_addr of its own (https://HOST:PORT), and belongs to only one site."
+        elif not hosts:
+            problem = "vault_failover_lost names every host of the site that is to become active."
+        if problem := problem or describe_invalid_nodes(urls, "vault_api_addr") or "":
+            raise RecoveryError(f"Cannot change the active site: {problem} Nothing was changed.")
+        return replace(
+            self,
+            failover_to=options["to"],
+            failover_confirm=str(options.get("confirm") or ""),
+            failover_lost=lost,
+            failover_command=str(options.get("command") or ""),
+            failover_planned_only=bool(options.get("planned_only")),
+            directory=options["directory"],
+            hosts=hosts,
+            production=members,
+            nodes=[],
+            snapshot=self.snapshot or "latest",
+            confirm="",
+            auth=self.auth if self.login else {**self.auth, "auth_method": "token"},
+        )
+
     def check(self) -> None:
         """Raise RecoveryError with every mistake in the options."""
         if mistakes := list(self._find_mistakes()):
@@ -193,7 +231,7 @@ class Settings:
                 "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or set it to "
                 "'latest' and set vault_recovery_store."
             )
-        if self.snapshot in ("latest", "previous") and not self.store:
+        if self.snapshot in ("latest", "previous") and not self.store and not self.failover_to:
             yield (
                 f"The snapshot '{self.snapshot}' needs vault_recovery_store. Set that variable, or set "
                 "vault_recovery_snapshot to the path of a snapshot or a directory."

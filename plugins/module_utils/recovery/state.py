@@ -10,6 +10,7 @@ from enum import Enum
 from typing import Any, NamedTuple, TypedDict
 
 from ..snapshot.chosen import ChosenSnapshot
+from ..vault.sites import SiteRecord
 from .record import PostcheckResult
 
 TITLES = {
@@ -78,7 +79,26 @@ class Step(Enum):
     ASK_TOKEN = 6, "ask_token"
     PROMOTE_WITH_TOKEN = 6, "promote_with_token"
     NOTE_ABSENT = 6, "note_absent"
+    # Only a failover has these steps. sites/decide.py puts them in order with the others.
+    INSPECT_SITES = 1, "inspect_sites"
+    UNBLOCK_CLIENTS = 1, "unblock_clients"
+    PLAN_SITES = 2, "plan_sites"
+    ASK_CONFIRMATION = 2, "ask_confirmation"
+    INSPECT_SITES_AGAIN = 2, "inspect_sites_again"
+    CONFIRM_SITES = 2, "confirm_sites"
+    CLEAR_TARGET = 3, "clear_target"
+    OPEN_TARGET = 3, "open_target"
+    BLOCK_CLIENTS = 3, "block_clients"
+    LAST_SNAPSHOT = 3, "last_snapshot"
+    FENCE = 3, "fence"
+    PROMOTE_COPY = 4, "promote_copy"
+    JOIN_TARGET = 4, "join_target"
+    MOVE_VOTES = 4, "move_votes"
+    RUN_COMMAND = 7, "run_command"
+    MARK_SITES = 7, "mark_sites"
+    CONCLUDE = 7, "conclude"
     # After a failure.
+    ROLL_BACK = 0, "roll_back"
     READ_LOGS = 0, "read_logs"
     FAIL = 0, "fail"
 
@@ -116,8 +136,12 @@ class Node(NamedTuple):
     empty: bool = False
 
 
-class Operation(TypedDict):
-    """A task for the playbook on one host. The action vault_recovery_request performs it."""
+class _HostSettings(TypedDict, total=False):
+    settings: dict[str, str]
+
+
+class Operation(_HostSettings):
+    """A task for the playbook on one host. `settings` replace the host's variables, such as its stop command."""
 
     host: str
     name: str
@@ -157,6 +181,67 @@ class RunPlan(TypedDict, total=False):
     key_threshold: int
 
 
+class SitePlan(TypedDict, total=False):
+    """The plan of one run of a failover. Its lists contain host names.
+
+    Attributes:
+        follows: the standby site runs as non-voters.
+        restores, promotes: the target site needs a snapshot, or a node of it must restart as the leader.
+        hands_over: this run takes the last snapshot of the old site.
+        settled: the hosts already record the target as the active site.
+        record: the shared fields of the hosts' record, as the next operation writes them.
+        returned: outdated hosts whose server runs again.
+        addresses: IP addresses by host. The key "" has those of the Raft peers without a reachable host.
+        staged: ``host``, ``name``, ``taken_at`` and ``encrypted`` of the newest staged snapshot.
+    """
+
+    follows: bool
+    planned: bool
+    restores: bool
+    promotes: bool
+    hands_over: bool
+    settled: bool
+    is_done: bool
+    record: SiteRecord
+    leader: str
+    to_reset: list[str]
+    to_start: list[str]
+    to_stop: list[str]
+    to_block: list[str]
+    returned: list[str]
+    addresses: dict[str, list[str]]
+    staged: dict[str, Any] | None
+    seal_type: str | None
+    key_threshold: int
+
+
+class Failover(TypedDict, total=False):
+    """The facts of a failover that outlive a run.
+
+    Attributes:
+        moves: the active site changes. Otherwise the run only repairs the layout.
+        started, fetched: the target site was started, and the staged snapshot is on the controller.
+        stopping: the last snapshot is verified, so the old site may be stopped.
+        promoted: the host that has, or is about to get, a peers.json.
+        addresses: the IP addresses in the fence.
+    """
+
+    to: str
+    planned: bool
+    follows: bool
+    moves: bool
+    lost: list[str]
+    returned: list[str]
+    timestamp: str
+    checks: list[dict[str, str]]
+    actions: list[str]
+    started: bool
+    fetched: bool
+    stopping: bool
+    promoted: str
+    addresses: list[str]
+
+
 class Run(TypedDict, total=False):
     """The progress of one run of the playbook. The next run starts with an empty one.
 
@@ -179,6 +264,9 @@ class Run(TypedDict, total=False):
         stray: ``host`` and ``problems`` of a lost node that has not opened its empty directory.
         voter_problem: why a planned voter was not promoted.
         voters: number of voters that autopilot has reported at the end.
+        done: codes of the steps that this run of a failover has done.
+        site_reports, site_locks: the answers of both sites' hosts, and the hosts that are locked.
+        unblocks: hosts on which a killed run has blocked the clients.
     """
 
     step: str
@@ -218,6 +306,13 @@ class Run(TypedDict, total=False):
     stray: dict[str, str]
     voter_problem: str
     voters: int
+    done: list[str]
+    sites: SitePlan
+    site_reports: dict[str, dict[str, Any]]
+    site_locks: list[str]
+    unblocks: list[str]
+    asks_confirmation: bool
+    command_problem: str
 
 
 class State(TypedDict, total=False):
@@ -270,6 +365,7 @@ class State(TypedDict, total=False):
     redundant: bool | None
     quorum: dict[str, Any] | None
     survivors_served: bool
+    failover: Failover | None
 
 
 NEW_NODES: State = {

@@ -92,3 +92,5 @@ vault_recovery_service: "{{ __vault_recovery_product }}"
 vault_recovery_log_command: ""
 # Set by the role dr_drill, which recovers an isolated copy: hosts, directory, lock_id and rto.
 vault_recovery_drill: {}
+# Set by fail_over_vault and fail_back_vault: to, confirm, lost, command, directory and planned_only.
+vault_recovery_failover: {}

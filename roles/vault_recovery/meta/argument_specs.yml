@@ -245,3 +245,9 @@ argument_specs:
             isolated copy on these hosts, and ignores the options that point to the production cluster.
         type: dict
         default: {}
+      vault_recovery_failover:
+        description:
+          - Set by the playbooks C(fail_over_vault) and C(fail_back_vault) for the task file C(failover), with C(to), C(confirm),
+            C(lost), C(command), C(directory) and C(planned_only).
+        type: dict
+        default: {}

@@ -3,7 +3,7 @@
   custodes.security_dr.vault_recovery_request:
     name: "{{ item.name }}"
     options: "{{ item.options }}"
-    host: "{{ __vault_recovery_host }}"
+    host: "{{ __vault_recovery_host | combine(item.settings | default({})) }}"
   delegate_to: "{{ item.host }}"
   # Without this keyword and the interpreter, the task would inherit those of a play on the controller.
   connection: ssh

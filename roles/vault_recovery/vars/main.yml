@@ -37,6 +37,8 @@ __vault_recovery_options:
   directory_prefixes: "{{ vault_recovery_directory_prefixes }}"
   log_command: "{{ vault_recovery_log_command }}"
   drill: "{{ vault_recovery_drill }}"
+  failover: "{{ vault_recovery_failover }}"
+  typed_confirmation: "{{ __vault_recovery_confirmation.user_input | default(none) }}"
   typed_key_shares: "{{ __vault_recovery_prompt.user_input | default(none) }}"
   typed_age_identity: "{{ __vault_recovery_age_prompt.user_input | default(none) }}"
   versions:
@@ -50,6 +52,9 @@ __vault_recovery_host:
   service: "{{ hostvars[item.host].vault_recovery_service | default(vault_recovery_service) }}"
   lock_path: "{{ hostvars[item.host].vault_recovery_lock_path | default(vault_recovery_lock_path) }}"
   data_path: "{{ hostvars[item.host].vault_recovery_data_path | default(vault_recovery_data_path) }}"
+
+__vault_recovery_site_answers: >-
+  {{ ansible_play_hosts_all | map('extract', hostvars) | map(attribute='__vault_recovery_site_answer', default={}) | selectattr('item', 'defined') | list }}
 
 # `vault` or `openbao`: vault_product in the inventory, or else the product that the nodes report.
 __vault_recovery_product: "{{ vault_recovery_result.product | default('vault') }}"

@@ -96,16 +96,17 @@ def fail(context: Context) -> None:
     problem = context.hide(
         explain_failure(failure["message"], context.state.get("snapshot"), run.get("logs", ()), code)
     )
-    title = (QUORUM_TITLES if context.settings.quorum else TITLES)[number]
+    title = f"Step {number} - {(QUORUM_TITLES if context.settings.quorum else TITLES)[number]}"
+    title = failure["step"].replace("_", " ").capitalize() if context.settings.failover_to else title
     try:
-        result = _end(context, FAILED, problem, f"Step {number} - {title}")
+        result = _end(context, FAILED, problem, title)
         problem = result["record"]["problem"]
         record = f"The record is {', '.join(result.get('record_files', ['not written in check mode']))}."
     except CustodesError as error:
         record = f"The record was not written: {context.hide(error)}"
     sentences = [problem]
     if not context.journal.may_have_changed_nodes():
-        sentences.append("This run has changed no node.")
+        sentences.append("" if Step.ROLL_BACK.code in run.get("done", ()) else "This run has changed no node.")
     elif not run["drill"]:
         sentences.append("Fix the cause and run the playbook again: it continues from this step.")
     if stopped := ", ".join(context.state.get("stopped", ())):
@@ -119,7 +120,11 @@ def fail(context: Context) -> None:
             f"use another directory, set vault_recovery_force_unlock to {run['holder']['id']}."
         )
     context.outcome.update(
-        ended=True, failed=True, msg=" ".join(sentences), error_type=failure["error_type"], error_code=failure["code"]
+        ended=True,
+        failed=True,
+        msg=" ".join(filter(None, sentences)),
+        error_type=failure["error_type"],
+        error_code=failure["code"],
     )
 
 

@@ -1,0 +1,36 @@
+---
+# Makes the first site, the inventory group `vault`, the active site again. See docs/guides/second-site.md.
+#
+#   ansible-playbook -i inventory custodes.security_dr.fail_back_vault
+#
+# It is fail_over_vault in the other direction, with the same variables, and the answer site-a. After an unplanned failover, it first
+# sets the outdated data of the first site aside, and lifts the fence. It deletes no data.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_any_host_in: [localhost]
+        __check_limit_all_hosts_in: "{{ ['vault', 'vault_site_b'] | select('in', groups) | list }}"
+
+- name: Fail back to the first site
+  hosts: localhost:vault:vault_site_b
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Make site A the active site
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: failover
+      vars:
+        vault_recovery_failover:
+          to: a
+          confirm: "{{ vault_failover_confirm | default('') }}"
+          lost: "{{ vault_failover_lost | default([]) }}"
+          command: "{{ vault_failover_command | default('') }}"
+          directory: "{{ vault_failover_directory | default('vault-failover') }}"

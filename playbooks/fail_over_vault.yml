@@ -1,0 +1,45 @@
+---
+# Makes the second site, the inventory group `vault_site_b`, the active site. See docs/guides/second-site.md.
+#
+#   ansible-playbook -i inventory custodes.security_dr.fail_over_vault
+#
+# 1. It inspects both sites, shows the plan, and asks. --check ends after the plan.
+# 2. If the group `vault` has a leader, the failover is planned, and loses no acknowledged write. Otherwise it first fences that site.
+# 3. OpenBao: it moves the votes to site B. Vault: it restores the last or the staged snapshot there.
+# 4. It reads the canaries, runs your command, records the active site on the hosts, and writes the record.
+#
+# If the playbook fails or is killed, run it again to resume. It also uses the variables of recover_vault. Without vault_recovery_auth, it uses VAULT_TOKEN.
+#
+# vault_failover_confirm  The answer to the prompt, site-b, for a run without a terminal.
+# vault_failover_lost  Unreachable hosts that are lost. The new site blocks them until the failback.
+# vault_failover_command  Shell command on the controller that moves DNS or the load balancer. It gets VAULT_ACTIVE_SITE (a or b) and VAULT_ACTIVE_NODES.
+# vault_failover_directory  Directory on the controller for the journal and the records. Default: vault-failover.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_any_host_in: [localhost]
+        __check_limit_all_hosts_in: "{{ ['vault', 'vault_site_b'] | select('in', groups) | list }}"
+
+- name: Fail over to the second site
+  hosts: localhost:vault:vault_site_b
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Make site B the active site
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: failover
+      vars:
+        vault_recovery_failover:
+          to: b
+          confirm: "{{ vault_failover_confirm | default('') }}"
+          lost: "{{ vault_failover_lost | default([]) }}"
+          command: "{{ vault_failover_command | default('') }}"
+          directory: "{{ vault_failover_directory | default('vault-failover') }}"
