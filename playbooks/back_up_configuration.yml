@@ -7,7 +7,7 @@
 #
 # vault_recovery_store, vault_recovery_other_stores  The stores, as in recover_vault.
 # configuration_age_recipients  Public age keys. Defaults to the age_recipients of each store.
-# configuration_hosts  Host pattern, set with -e or for all hosts. Default: vault.
+# configuration_hosts  Host pattern, set with -e or for all hosts. Default: vault, or the group of the active site.
 # configuration_paths  More files and directories of a host, as glob patterns.
 # configuration_include_keys  Set to true to save the private keys of TLS and of the CAs too. A seal key is never saved.
 
@@ -16,16 +16,20 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
+    - name: Find the active site
+      ansible.builtin.import_tasks: tasks/active_site.yml
+      when: hostvars['localhost'].configuration_hosts is undefined
+
     - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        __configuration_hosts: "{{ hostvars['localhost'].configuration_hosts | default('vault') }}"
+        __configuration_hosts: "{{ hostvars['localhost'].configuration_hosts | default(hostvars['localhost'].__vault_sites.group) | default('vault') }}"
         __check_limit_any_host_in: [localhost, "{{ __configuration_hosts }}"]
         __check_limit_all_hosts_in: ["{{ __configuration_hosts }}"]
 
 - name: Save the configuration of all hosts
-  hosts: "{{ hostvars['localhost'].configuration_hosts | default('vault') }}"
+  hosts: "{{ hostvars['localhost'].configuration_hosts | default(hostvars['localhost'].__vault_sites.group) | default('vault') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -67,7 +71,9 @@
         - name: Fail if the host has lost its configuration
           ansible.builtin.fail:
             msg: "Cannot save the configuration: {{ inventory_hostname }} has none. Nothing was stored. Rebuild the host, or remove it from the inventory."
-          when: __configuration_archive.files | select('search', '[.]hcl$|^/etc/(vault[.]d|openbao)/' if 'vault' in group_names else '') | list | length == 0
+          vars:
+            __configuration_is_node: "{{ 'vault' in group_names or 'vault_site_b' in group_names }}"
+          when: __configuration_archive.files | select('search', '[.]hcl$|^/etc/(vault[.]d|openbao)/' if __configuration_is_node else '') | list | length == 0
 
         - name: Copy the archive to the controller
           ansible.builtin.fetch:

@@ -5,6 +5,9 @@
 #
 # vault_server_group  Another inventory group, such as vault_dr. Set it with -e.
 #
+# With hosts in the group `vault_site_b`, it deploys two sites: first the standby site, then the active one. --limit vault_site_b
+# sets up site B and only reads from site A. See docs/guides/second-site.md.
+#
 # The playbook starts new nodes. Afterward, initialize them, or restore a snapshot with recover-vault.yml.
 # The playbook restarts running nodes one at a time, the leader last, and only while all other nodes serve requests.
 # If a node does not come back after its restart, the playbook fails and does not restart any more nodes.
@@ -23,10 +26,48 @@
       tags: always
       vars:
         __check_limit_allow_tags: true
-        __check_limit_any_host_in: ["{{ vault_server_group | default('vault') }}"]
+        __check_limit_any_host_in: ["{{ vault_server_group | default('vault:vault_site_b' if 'vault_site_b' in groups else 'vault') }}"]
+
+    - name: Find the active site
+      ansible.builtin.import_tasks: tasks/active_site.yml
+      vars:
+        __active_site_strict: true
+      when: hostvars['localhost'].vault_server_group | default('vault') in ['vault', 'vault_site_b']
+
+# With one site, the next two plays have no hosts.
+- name: Plan the deployment of two sites
+  hosts: "{{ hostvars['localhost'].vault_server_group | default('vault_site_b:vault') if hostvars['localhost'].__vault_sites is defined else '!all' }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Check the hosts of both sites
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_server
+        tasks_from: plan_sites
+
+    - name: Keep the order of the sites for the next plays
+      ansible.builtin.set_fact:
+        __deploy_standby: "{{ __vault_server_sites.standby or '!all' }}"
+        __deploy_active: "{{ __vault_server_sites.active or '!all' }}"
+      run_once: true # noqa: run-once[task]
+      delegate_to: localhost
+      delegate_facts: true
+
+# An upgrade reaches the followers before their leader.
+- name: Deploy the standby site
+  hosts: "{{ hostvars['localhost'].__deploy_standby | default('!all') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Install and configure Vault on the standby site
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_server
 
 - name: Deploy Vault
-  hosts: "{{ vault_server_group | default(hostvars['localhost'].vault_server_group) | default('vault') }}"
+  hosts: "{{ hostvars['localhost'].__deploy_active | default(vault_server_group) | default(hostvars['localhost'].vault_server_group) | default('vault') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

@@ -5,7 +5,7 @@
 #
 # The inventory needs the group `vault` with the old host names, and vault_api_addr for each host. Before it changes a host, the playbook lists the keys
 # that you must bring. It leaves a host with Raft data alone, so you can run it again. --check ends after that list.
-# See docs/guides/backups.md.
+# With a second site, it rebuilds the active site. See docs/guides/backups.md.
 #
 # The variables are those of recover_vault. A variable of vault_server that you set replaces its saved value.
 #
@@ -16,12 +16,19 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
+    - name: Find the active site
+      ansible.builtin.import_tasks: tasks/active_site.yml
+      vars:
+        __active_site_strict: true
+        __active_site_alone: true
+
     - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        __check_limit_any_host_in: [localhost, vault]
-        __check_limit_all_hosts_in: [vault]
+        __check_limit_any_host_in: [localhost, "{{ __rebuild_group }}"]
+        __check_limit_all_hosts_in: ["{{ __rebuild_group }}"]
+        __rebuild_group: "{{ hostvars['localhost'].__vault_sites.group | default('vault') }}"
 
 - name: Fetch the saved configuration
   hosts: localhost
@@ -30,6 +37,7 @@
   gather_facts: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
+    __rebuild_hosts: "{{ groups[hostvars['localhost'].__vault_sites.group | default('vault')] }}"
     __rebuild_stores: >-
       {{ vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
       + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true) }}
@@ -77,12 +85,12 @@
     - name: Fail if a host is not in the configuration
       ansible.builtin.fail:
         msg: >-
-          Cannot rebuild {{ groups['vault'] | difference(nodes) | join(', ') }}: {{ __rebuild_saved.name }} has only these nodes of vault_server:
+          Cannot rebuild {{ __rebuild_hosts | difference(nodes) | join(', ') }}: {{ __rebuild_saved.name }} has only these nodes of vault_server:
           {{ nodes | join(', ') or 'none' }}. No host was changed. Use these names in the inventory, or set configuration_snapshot
           to one of {{ __rebuild_saved.names | join(', ') }}.
       vars:
         nodes: "{{ __rebuild_saved.hosts | dict2items | selectattr('value.variables') | map(attribute='key') }}"
-      when: groups['vault'] | difference(nodes) | length > 0
+      when: __rebuild_hosts | difference(nodes) | length > 0
 
     - name: Pass the saved options to the recovery
       ansible.builtin.set_fact:
@@ -91,11 +99,11 @@
         vault_recovery_ca_cert: "{{ vault_recovery_ca_cert | default(saved.vault_server_ca_cert) | default('') }}"
         vault_product: "{{ vault_product | default(saved.vault_product) }}"
       vars:
-        saved: "{{ __rebuild_saved.hosts[groups['vault'] | first].variables }}"
+        saved: "{{ __rebuild_saved.hosts[__rebuild_hosts | first].variables }}"
       no_log: true
 
 - name: Check what the operator must bring
-  hosts: vault
+  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -132,8 +140,14 @@
       loop: "{{ __rebuild_host.variables | dict2items | rejectattr('key', 'in', __rebuild_set) }}"
       no_log: true
 
+    - name: Plan the site records if there are two sites
+      ansible.builtin.include_role:
+        name: custodes.security_dr.vault_server
+        tasks_from: plan_sites
+      when: hostvars['localhost'].__vault_sites is defined
+
 - name: Install Vault on the bare hosts
-  hosts: vault
+  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

@@ -13,6 +13,8 @@
 # restores on the first node while the others are stopped. For Vault in Kubernetes, set vault_recovery_kubernetes instead: see
 # docs/guides/kubernetes.md.
 #
+# With a second site, the playbook recovers the active site, and the other site must be stopped.
+#
 # If the playbook fails or is killed, run it again to resume where it stopped.
 # --check shows the plan and changes nothing. The options are in roles/vault_recovery/meta/argument_specs.yml.
 
@@ -26,6 +28,13 @@
       tags: always
       vars:
         __check_limit_any_host_in: [localhost]
+
+    - name: Find the active site
+      ansible.builtin.import_tasks: tasks/active_site.yml
+      vars:
+        # A copy on other nodes does not concern the sites.
+        __active_site_strict: "{{ not hostvars['localhost'].vault_recovery_nodes | default([]) }}"
+        __active_site_alone: "{{ __active_site_strict }}"
 
 # plugins/module_utils/recovery/decide.py decides what each step does.
 - name: Recover Vault

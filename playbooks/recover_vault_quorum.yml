@@ -10,19 +10,25 @@
 # with their old data. If the playbook is interrupted, run it again to resume. The options are in
 # roles/vault_quorum/meta/argument_specs.yml. The options for the key shares, the login and the canaries are the same as
 # for recover-vault.yml. For Vault in Kubernetes, set vault_recovery_kubernetes instead of the inventory, and name the lost
-# pods: see docs/guides/kubernetes.md.
+# pods: see docs/guides/kubernetes.md. With a second site, the playbook recovers the active site, and the other site must be stopped.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
+    - name: Find the active site
+      ansible.builtin.import_tasks: tasks/active_site.yml
+      vars:
+        __active_site_strict: true
+        __active_site_alone: true
+
     - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
         __check_limit_any_host_in: [localhost]
-        __check_limit_all_hosts_in: "{{ ['vault'] | select('in', groups) | list }}"
+        __check_limit_all_hosts_in: "{{ [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list }}"
 
 # plugins/module_utils/recovery/quorum/decide.py decides what each step does.
 - name: Recover the quorum

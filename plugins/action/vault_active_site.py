@@ -17,6 +17,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "answers": {"type": "list", "elements": "dict", "required": True},
     "site": {"type": "str"},
     "strict": {"type": "bool", "default": False},
+    "alone": {"type": "bool", "default": False},
 }
 
 
@@ -34,7 +35,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         hosts = {site: list((task_vars or {})["groups"].get(group, ())) for site, group in GROUPS.items()}
         outputs = {answer["item"]: str(answer.get("stdout") or "") for answer in args["answers"]}
         try:
-            sites, warnings = find_active_site(hosts, outputs, chosen, strict=args["strict"])
+            sites, warnings = find_active_site(hosts, outputs, chosen, strict=args["strict"], alone=args["alone"])
         except CustodesError as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
         for warning in warnings:

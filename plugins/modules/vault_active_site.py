@@ -41,6 +41,10 @@ options:
       - Has no effect with O(site).
     type: bool
     default: false
+  alone:
+    description: Fails if a server of the standby site is running. A restore and a quorum recovery need this.
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""
@@ -77,6 +81,10 @@ sites:
       type: dict
     running:
       description: Hosts on which the server's unit is active.
+      type: list
+      elements: str
+    deployed:
+      description: Hosts that have a unit of the role C(vault_server).
       type: list
       elements: str
 """

@@ -37,7 +37,7 @@ class Settings:
 
     Attributes:
         vault_connection: the TLS options of the modules that query the DR nodes.
-        production_hosts: the inventory group ``vault``.
+        production_hosts: the hosts of both sites.
         hostvars: the variables of each host.
     """
 
@@ -190,14 +190,14 @@ def _check_dr_cluster(settings: Settings) -> Iterator[str]:
     addresses = settings.addresses(production)
     if set(hosts) & set(production):
         yield (
-            "dr_drill_vault_hosts contains hosts from the production cluster (inventory group vault). The drill would "
+            "dr_drill_vault_hosts contains hosts from production (group vault or vault_site_b). The drill would "
             "destroy their data. Remove these hosts."
         )
     elif unknown := [host for host in (*hosts, *production) if not settings.of_host(host, "vault_api_addr")]:
         yield f"Set vault_api_addr (https://HOST:PORT) in the inventory for {', '.join(unknown)}."
     elif set(spelled_as(settings.addresses(hosts), addresses)) & set(addresses):
         yield (
-            "Hosts in dr_drill_vault_hosts share addresses with the production cluster (inventory group vault). The "
+            "Hosts in dr_drill_vault_hosts share addresses with production (group vault or vault_site_b). The "
             "drill would destroy production data. Correct vault_api_addr."
         )
 

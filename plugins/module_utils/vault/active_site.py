@@ -15,6 +15,7 @@ from .sites import GROUPS, RECORD_FILE, SiteRecord, check_record, choose_newest,
 
 _ANSWER = re.compile(r"@server ([^\n]*)\n(?:@record(.*))?@end", re.DOTALL)
 """The output of the command in playbooks/tasks/read_sites.yml."""
+_RUNNING = {"active", "activating", "reloading"}
 _PLAYBOOKS = {"a": "fail_back_vault", "b": "fail_over_vault"}
 
 
@@ -28,6 +29,7 @@ class Sites(TypedDict):
     record: SiteRecord
     records: dict[str, SiteRecord | None]
     running: list[str]
+    deployed: list[str]
 
 
 def get_active_hosts(variables: Mapping[str, Any]) -> list[str]:
@@ -43,7 +45,12 @@ def get_all_hosts(variables: Mapping[str, Any]) -> list[str]:
 
 
 def find_active_site(
-    hosts: Mapping[str, list[str]], outputs: Mapping[str, str], chosen: str | None = None, *, strict: bool = False
+    hosts: Mapping[str, list[str]],
+    outputs: Mapping[str, str],
+    chosen: str | None = None,
+    *,
+    strict: bool = False,
+    alone: bool = False,
 ) -> tuple[Sites, list[str]]:
     """Return the sites and the warnings.
 
@@ -52,16 +59,19 @@ def find_active_site(
         outputs: the output of each host that has answered.
         chosen: the site that the operator declares active.
         strict: whether a doubt is an error instead of a warning.
+        alone: whether the playbook gives the active site a new Raft history, which the other site cannot follow.
 
     Raises:
-        ConfigError: the inventory is invalid, or `strict` is set and the other site could be the active one.
+        ConfigError: the inventory is invalid, or the state of the sites does not allow `strict` or `alone`.
     """
     if both := ", ".join(host for host in hosts["a"] if host in hosts["b"]):
         raise ConfigError(
             f"Cannot tell the sites apart: {both} is in both groups, vault and vault_site_b. Nothing was changed. "
             "Put each host into only one of them, and do not make one group a child of the other."
         )
-    records, running, warnings = _read_answers(outputs)
+    answers = {host: answer for host, output in outputs.items() if (answer := _ANSWER.search(output))}
+    running = [host for host, answer in answers.items() if _RUNNING & set(answer[1].split())]
+    records, warnings = _read_records({host: answer[2] for host, answer in answers.items()})
     record = choose_newest(records.values())
     active = chosen or record["active"]
     standby = get_other(active)
@@ -72,6 +82,15 @@ def find_active_site(
                 f"{active.upper()} is active, run this again with -e vault_active_site={active}."
             )
         warnings.append(f"Assuming that site {active.upper()} is active, but {doubt}")
+    if alone and (names := ", ".join(host for host in hosts[standby] if host in running)):
+        # A follower may have applied writes that the recovered site lacks, so it must not stay in the cluster.
+        advice = f"If site {active.upper()} is lost, run {_PLAYBOOKS[standby]} instead: it keeps the newest data. "
+        raise ConfigError(
+            f"Cannot recover site {active.upper()} while the server of the other site is running on {names}. Nothing "
+            f"was changed. {advice * (bool(record.get('follows')) and not record['outdated'])}To recover site "
+            f"{active.upper()}, stop those servers first. A quorum recovery then needs the node IDs of that site's "
+            "non-voters in vault_quorum_lost. Afterward, move their data aside, and run deploy_vault to join them."
+        )
     if active != record["active"] and any(records.values()):
         warnings.append(f"Acting on site {active.upper()}, although the newest record names site {standby.upper()}.")
     if returned := ", ".join(
@@ -92,26 +111,23 @@ def find_active_site(
         record=record,
         records=records,
         running=running,
+        deployed=[host for host, answer in answers.items() if "deployed" in answer[1].split()],
     )
     return sites, warnings
 
 
-def _read_answers(outputs: Mapping[str, str]) -> tuple[dict[str, SiteRecord | None], list[str], list[str]]:
-    """Return the records, the hosts with a running server, and warnings. An unreadable record is no answer."""
+def _read_records(texts: Mapping[str, str | None]) -> tuple[dict[str, SiteRecord | None], list[str]]:
+    """Return the records, and warnings. An unreadable record is no answer."""
     records: dict[str, SiteRecord | None] = {}
-    running, warnings = [], []
-    for host, output in outputs.items():
-        if not (answer := _ANSWER.search(output)):
-            continue
-        if {"active", "activating", "reloading"} & set(answer[1].split()):
-            running.append(host)
+    warnings = []
+    for host, text in texts.items():
         try:
-            records[host] = None if answer[2] is None else check_record(json.loads(answer[2]), RECORD_FILE)
+            records[host] = None if text is None else check_record(json.loads(text), RECORD_FILE)
         except ValueError:
             warnings.append(f"Ignoring {host}: {RECORD_FILE} is not readable for the remote user, or is not JSON.")
         except FileError as error:
             warnings.append(f"Ignoring {host}: {error}")
-    return records, running, warnings
+    return records, warnings
 
 
 def _find_doubt(record: SiteRecord, standby: list[str], records: Mapping[str, object]) -> str:

@@ -174,7 +174,12 @@ def unmet_conditions(state: ClusterState, goal: str) -> list[str]:
     if to_demote and voters < 3:
         advice = f"on OpenBao, run 'bao operator raft promote ID' for each of {', '.join(non_voters)} that has to vote"
         return [f"autopilot will demote the permanent non-voters {', '.join(to_demote)} ({advice})"]
-    expected_voters = len(state.nodes) - len(non_voters)
+    servers = state.autopilot["servers"]
+    # The non-voters of a second site are not among the nodes, and their loss does not endanger the quorum.
+    elsewhere = min(len(non_voters), max(0, len(servers) - len(state.nodes)))
+    if elsewhere and not healthy:
+        healthy = all(server["healthy"] for server in servers if server["id"] not in non_voters)
+    expected_voters = len(state.nodes) - len(non_voters) + elsewhere
     if not healthy or voters < expected_voters or (expected_voters > 2 and tolerance < 1):
         note = f" (and the permanent non-voters {', '.join(non_voters)})" if non_voters else ""
         return [

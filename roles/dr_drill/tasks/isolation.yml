@@ -10,7 +10,8 @@
   loop_control:
     label: "{{ item.0 }} to {{ item.1.address }}:{{ item.1.port }}"
   vars:
-    __dr_drill_production: "{{ groups['vault'] | default([]) | map('extract', hostvars, 'vault_api_addr') | custodes.security_dr.vault_ports }}"
+    __dr_drill_sites: "{{ groups['vault'] | default([]) + groups['vault_site_b'] | default([]) }}"
+    __dr_drill_production: "{{ __dr_drill_sites | map('extract', hostvars, 'vault_api_addr') | custodes.security_dr.vault_ports }}"
   register: __dr_drill_outcome
   check_mode: false
   ignore_unreachable: true

@@ -61,4 +61,4 @@ __dr_drill_settings:
   monitoring_fault: "{{ dr_drill_monitoring_fault }}"
   monitoring_labels: "{{ dr_drill_monitoring_labels }}"
   monitoring_objective: "{{ dr_drill_monitoring_objective | custodes.security_dr.duration('dr_drill_monitoring_objective', whole=true) }}"
-  production_hosts: "{{ groups['vault'] | default([]) }}"
+  production_hosts: "{{ groups['vault'] | default([]) + groups['vault_site_b'] | default([]) }}"

@@ -1,6 +1,6 @@
 ---
 # `vault` or `openbao`. Instead of this option, set vault_product in the inventory, because the other playbooks also read vault_product.
-vault_server_product: "{{ vault_product | default('vault') }}"
+vault_server_product: "{{ vault_product | default(__vault_server_site.product) | default('vault') }}"
 
 # Inventory group of the cluster's nodes. Each host needs vault_api_addr.
 vault_server_group: vault

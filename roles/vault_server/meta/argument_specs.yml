@@ -48,7 +48,8 @@ argument_specs:
         type: str
         default: ""
       vault_server_product:
-        description: Product to install. The default is the inventory variable C(vault_product), or else V(vault).
+        description: >-
+          Product to install. The default is the inventory variable C(vault_product), or else V(vault). Site B defaults to the product of site A.
         type: str
         choices: [vault, openbao]
       vault_server_group:

@@ -37,7 +37,7 @@
       - {path: "{{ vault_server_config_directory }}/tls", mode: "0750"}
       - {path: "{{ vault_server_data_path }}", mode: "0700", user_owned: true}
       - {path: "{{ vault_server_log_directory }}", mode: "0750", user_owned: true}
-    protect_data: "{{ vault_server_protect_data | bool and __vault_server_data.results | selectattr('stat.exists') | length > 0 }}"
+    protect_data: "{{ vault_server_protect_data | bool and __vault_server_has_data }}"
     started_file: "{{ __vault_server_started_file }}"
   register: __vault_server_written
 

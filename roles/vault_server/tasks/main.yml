@@ -2,6 +2,15 @@
 - name: Check the options and the existing data
   ansible.builtin.include_tasks: preflight.yml
 
+# Otherwise a package could start it. On a bare host, the module writes its drop-in and then fails to disable the missing unit.
+# join_site.yml repeats this step, and reports a failure.
+- name: Prevent every start of a server that must stay stopped
+  custodes.security_dr.vault_site_node:
+    actions: [stop]
+    service: "{{ vault_server_service }}"
+  failed_when: false
+  when: __vault_server_stays_stopped
+
 - name: Find the default directory for releases
   ansible.builtin.import_tasks: earlier_releases.yml
   when: vault_server_install_method != 'package'
@@ -32,9 +41,18 @@
       ansible.builtin.fail:
         msg: "{{ ansible_failed_result.msg | default('Another node has failed.') }}"
 
+- name: Prepare the host for a failover
+  ansible.builtin.include_tasks: join_site.yml
+  when: __vault_server_site | length > 0
+
 - name: Start Vault, or restart it node by node
   ansible.builtin.include_tasks: service.yml
+  when: not __vault_server_stays_stopped
+
+- name: Check that the standby site follows
+  ansible.builtin.include_tasks: follow.yml
+  when: __vault_server_is_follower and not __vault_server_stays_stopped and not ansible_check_mode
 
 - name: Check the state of every node
   ansible.builtin.include_tasks: verify.yml
-  when: not ansible_check_mode
+  when: not __vault_server_stays_stopped and not ansible_check_mode

@@ -3,6 +3,11 @@
 - name: Fail if the hosts of this play do not run each task together
   custodes.security_dr.linear_strategy:
 
+- name: Fail if the role would make site B a cluster of its own
+  ansible.builtin.fail:
+    msg: "Cannot deploy a host of the group vault_site_b without a plan for both sites. Nothing was changed. Use the playbook deploy_vault."
+  when: "'vault_site_b' in group_names and not __vault_server_site"
+
 - name: Fail if a required option is missing
   ansible.builtin.assert:
     that:
@@ -21,7 +26,7 @@
     quiet: true
     fail_msg: >-
       Cannot deploy Vault: a required option is missing or invalid. Nothing was changed. Each host has to be in the
-      group {{ vault_server_group }} and needs vault_api_addr (https://HOST:PORT). The installation method 'archive' needs
+      group {{ __vault_server_group }} and needs vault_api_addr (https://HOST:PORT). The installation method 'archive' needs
       vault_server_archive and vault_server_checksum (sha256:…). The method 'binary' needs vault_server_binary and that checksum. Set both
       vault_server_tls_cert and vault_server_tls_key to paths, or set neither. vault_server_ca_cert is a path too.
       The URL of an archive must start with https:// or http://. A name in vault_server_environment has only letters, digits and underscores.
@@ -31,7 +36,7 @@
 - name: Fail if a node of the cluster has no address
   ansible.builtin.fail:
     msg: >-
-      Cannot reach the whole cluster: {{ __vault_server_unknown | join(', ') }} in the group {{ vault_server_group }}
+      Cannot reach the whole cluster: {{ __vault_server_unknown | join(', ') }} in the group {{ __vault_server_group }}
       has no vault_api_addr (https://HOST:PORT). Nothing was changed. Set the address in the inventory. If
       vault_api_addr uses facts, gather the facts of the whole group first. The facts of some hosts may be missing if you use
       --limit or serial, or if gather_facts is disabled.

@@ -26,7 +26,7 @@
       ansible.builtin.systemd_service:
         name: custodes-snapshot{{ '-' ~ vault_snapshot_name if vault_snapshot_name | default('') else '' }}.service
         state: started
-      delegate_to: "{{ __vault_server_hosts[__vault_server_nodes.index(__vault_server_leader)] }}"
+      delegate_to: "{{ __vault_server_live_hosts[__vault_server_nodes.index(__vault_server_leader)] }}"
       when: vault_server_upgrade_snapshot_directory | length == 0
 
   rescue:

@@ -38,7 +38,8 @@
       custodes.security_dr.vault_cluster_info:
         nodes: "{{ __vault_server_nodes }}"
         # A node that serves requests may still lag behind. Only autopilot reports the lag, and its API requires a login.
-        wait_for: "{{ 'redundant' if vault_server_auth | length > 0 else 'serving' }}"
+        # The nodes of a standby site have no vote, so their lag does not endanger the quorum.
+        wait_for: "{{ 'redundant' if vault_server_auth | length > 0 and not __vault_server_is_follower else 'serving' }}"
         wait_timeout: "{{ vault_server_wait_timeout }}"
       module_defaults:
         group/custodes.security_dr.vault: "{{ __vault_server_connection | combine(vault_server_auth) }}"

@@ -36,12 +36,24 @@ __vault_server_program: "{{ '/usr/bin' if vault_server_install_method == 'packag
 # in /run/vault, because the Vault user could write to it there.
 __vault_server_started_file: /run/{{ vault_server_service }}.started
 
-__vault_server_hosts: "{{ groups[vault_server_group] }}"
+# The plan of plan_sites.yml for this host. It is empty if there is only one site.
+__vault_server_site: "{{ __vault_server_sites.hosts[inventory_hostname] | default({}) }}"
+__vault_server_stays_stopped: "{{ inventory_hostname in __vault_server_sites.stopped | default([]) }}"
+__vault_server_is_follower: "{{ __vault_server_site.follower | default(false) }}"
+__vault_server_has_data: "{{ __vault_server_data.results | selectattr('stat.exists') | length > 0 }}"
+# Only an empty node joins. A node with data keeps its setting, so that a failover causes no restart at the next deployment.
+__vault_server_joins_other_site: >-
+  {{ __vault_server_site | length > 0
+  and ('retry_join_as_non_voter = true' in __vault_server_old_text if __vault_server_has_data else __vault_server_is_follower) }}
+
+__vault_server_group: "{{ __vault_server_site.group | default(vault_server_group) }}"
+__vault_server_hosts: "{{ groups[__vault_server_group] }}"
+__vault_server_live_hosts: "{{ __vault_server_hosts | reject('in', __vault_server_sites.stopped | default([])) | list }}"
 # With `serial`, each batch restarts only its own hosts. A `when` may have skipped some of them.
 __vault_server_batch: "{{ ansible_play_batch | map('extract', hostvars) | selectattr('__vault_server_outdated', 'defined') }}"
 __vault_server_peers: "{{ __vault_server_hosts | reject('==', inventory_hostname) | list }}"
 __vault_server_nodes: >-
-  {{ __vault_server_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | map('custodes.security_dr.server_address') | list }}
+  {{ __vault_server_live_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | map('custodes.security_dr.server_address') | list }}
 # Host part of the address, with brackets for IPv6.
 __vault_server_api_addr: "{{ vault_api_addr | custodes.security_dr.server_address }}"
 __vault_server_host: "{{ __vault_server_api_addr | regex_replace('^https://|:[0-9]+$', '') }}"

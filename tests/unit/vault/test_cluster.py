@@ -138,6 +138,16 @@ def test_accepts_the_minimum_for_a_goal(goal: str, change: dict[str, Any]) -> No
     assert unmet_conditions(replace(HEALTHY_CLUSTER, **change), goal) == []
 
 
+@pytest.mark.parametrize(
+    ("voters", "others", "unhealthy", "is_redundant"),
+    [(3, (), "o0", True), (3, (), "n1", False), (2, ("voter",), "", False)],
+)
+def test_only_the_listed_site_decides_on_redundancy(voters, others, unhealthy, is_redundant):
+    state = autopilot(not unhealthy, voters, others=("non-voter",) * 3 + others)
+    state["servers"] = [{**server, "healthy": server["id"] != unhealthy} for server in state["servers"]]
+    assert (unmet_conditions(replace(HEALTHY_CLUSTER, autopilot=state), "redundant") == []) is is_redundant
+
+
 class TestRead:
     def test_returns_all_nodes_in_the_given_order(self, vault: FakeVault) -> None:
         node(vault, URL, 429, leader=OTHER)

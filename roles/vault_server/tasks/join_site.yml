@@ -1,0 +1,25 @@
+---
+- name: Check whether nft is installed
+  ansible.builtin.command: nft --version
+  register: __vault_server_nft
+  changed_when: false
+  failed_when: false
+  check_mode: false
+
+- name: Install nftables, with which a failover blocks the other site
+  ansible.builtin.package:
+    name: nftables
+    state: present
+  when: __vault_server_nft.rc != 0
+
+# A package may have enabled the service, so it is stopped again.
+- name: Record the site, and keep a standby stopped
+  custodes.security_dr.vault_site_node:
+    actions: "{{ ['record', 'stop'] if __vault_server_stays_stopped else ['record'] }}"
+    record: "{{ __vault_server_site.record | combine({'service': vault_server_service, 'data_path': vault_server_data_path}) }}"
+    service: "{{ vault_server_service }}"
+
+- name: Show that the server stays stopped
+  ansible.builtin.debug:
+    msg: "{{ __vault_server_traits.title }} is configured and stopped. Only fail_over_vault or fail_back_vault starts it on this host."
+  when: __vault_server_stays_stopped
