@@ -21,7 +21,7 @@ from ...backup.download import SNAPSHOT_API, take_snapshot
 from ...base.errors import CustodesError, RecoveryError, SnapshotError, VaultError, VaultPermissionError
 from ...base.files import write_json
 from ...base.paths import make_directory, remove_file
-from ...base.redaction import Redactor, hide_credentials
+from ...base.redaction import Redactor
 from ...base.text import shorten_output
 from ...snapshot.manifest import Manifest, manifest_path
 from ...vault import auth, operator, voters
@@ -29,6 +29,7 @@ from ...vault.client import VaultClient
 from ...vault.cluster import read_cluster, wait_for
 from ...vault.health import NodeHealth, read_autopilot, read_health
 from ...vault.products import OPENBAO, VAULT
+from ...vault.server_log import hide_credentials
 from ..context import Context
 from ..journal import INIT_FILE
 from ..origin import PASSED
