@@ -3,8 +3,8 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_vault_snapshots
 #
-# vault_snapshot_hosts  Hosts on which the timer runs. Default: the inventory group `vault`. On a backup host, set
-#   vault_snapshot_only_on_leader to false.
+# vault_snapshot_hosts  Hosts on which the timer runs. Default: the inventory groups `vault` and `vault_site_b`. On a backup
+#   host, set vault_snapshot_only_on_leader to false.
 # vault_snapshot_kubernetes_manifest  Output path on the controller for the CronJob manifest, if Vault runs on Kubernetes.
 #
 # All other options are in roles/vault_snapshot/defaults/main.yml. For alerts, see docs/guides/backups.md.
@@ -20,11 +20,14 @@
       vars:
         __check_limit_allow_tags: true
         __check_limit_any_host_in:
-          - "{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default('vault') }}"
+          - "{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default(__vault_snapshot_groups) }}"
+        __vault_snapshot_groups: "{{ 'vault:vault_site_b' if 'vault_site_b' in groups else 'vault' }}"
 
 - name: Deploy Vault snapshots to hosts
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ vault_snapshot_hosts | default(hostvars['localhost'].vault_snapshot_hosts) | default('vault') }}"
+  hosts: "{{ vault_snapshot_hosts | default(hostvars['localhost'].vault_snapshot_hosts) | default(__vault_snapshot_groups) }}"
+  vars:
+    __vault_snapshot_groups: "{{ 'vault:vault_site_b' if 'vault_site_b' in groups else 'vault' }}"
   strategy: ansible.builtin.linear
   become: true
   roles:

@@ -18,7 +18,7 @@ from .canary import Canary
 from .dead_letters import DeadLetters
 from .detect import Detect
 from .restore_test import RestoreTest
-from .snapshot import Snapshot
+from .standby import HostSnapshot, Standby
 from .watchdog import Watchdog
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 EXIT_USAGE = 2
 
 
-COMMANDS = (Canary, DeadLetters, Detect, RestoreTest, Snapshot, Watchdog)
+COMMANDS = (Canary, DeadLetters, Detect, RestoreTest, HostSnapshot, Standby, Watchdog)
 
 
 def main(

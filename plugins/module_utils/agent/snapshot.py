@@ -59,7 +59,12 @@ class Snapshot:
         )
 
     @staticmethod
-    def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
+    def get_site(config: Mapping[str, Any]) -> Any:  # noqa: ARG004 - a subclass needs it
+        """Return None, because a pod belongs to no site."""
+        return None
+
+    @classmethod
+    def run(cls, options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
         # Each command imports its own dependencies: detection must run without hvac.
@@ -98,7 +103,7 @@ class Snapshot:
         # systemd sends SIGTERM when a run takes too long. Record such a run as failed, with metrics.
         signal.signal(signal.SIGTERM, _handle_sigterm)
         try:
-            report = job.run_job(config, environ)
+            report = job.run_job(config, environ, site=cls.get_site(config))
         except BaseException:
             if warning := heartbeat.ping(heartbeat_options, success=False):
                 sys.stderr.write(f"Warning: {warning}\n")

@@ -9,13 +9,13 @@ Only one backup runs at a time. Each run records its result for the next run and
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime, timedelta, timezone
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Protocol
 
 from ..base import textfile
 from ..base.errors import (
@@ -46,6 +46,16 @@ from .state import State, load, save
 from .take import Upload
 
 
+class Site(Protocol):
+    """The site of this host, if its cluster may have two. Both methods raise CustodesError."""
+
+    def get_skip_reason(self) -> str | None:
+        """Return why this host takes no snapshots, or None."""
+
+    def claim(self, uploads: Sequence[Upload], cluster_id: object) -> tuple[str | None, int | None]:
+        """Return ``site`` and ``site_generation`` for the manifest. Fail if the other site has taken over."""
+
+
 def get_flag_reason(
     info: SnapshotInfo, origin: Origin, last_manifest: Manifest | None, max_key_loss_percent: float
 ) -> str | None:
@@ -60,6 +70,10 @@ def get_flag_reason(
     reasons = []
     index, keys = last_manifest.get("index"), sum((last_manifest.get("key_counts") or {}).values())
     current_keys = sum(info.key_counts.values())
+    # A failover leaves the last entries of the old site behind.
+    has_switched = (origin.site_generation or 0) > (last_manifest.get("site_generation") or 0)
+    if has_switched and last_manifest.get("cluster_id") == origin.cluster_id:
+        index = None
     if isinstance(index, int) and info.index < index:
         reasons.append(f"its Raft index is lower than before ({info.index}, was {index})")
     if current_keys < keys * (1 - max_key_loss_percent / 100):
@@ -121,6 +135,7 @@ def run_job(
     now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
     monotonic: Callable[[], float] = time.monotonic,
     client: Callable[[Connection], VaultClient] = VaultClient,
+    site: Site | None = None,
 ) -> Report:
     """Run a backup. Return operational errors in the report instead of raising them.
 
@@ -140,7 +155,7 @@ def run_job(
             name = str(config.get("name") or "")
             _write_metrics(report, _load_previous_state(config), [], path, now(), name, _read_valid_rpo(config))
         return report
-    run = _Run(settings, environ, started, report, client, monotonic)
+    run = _Run(settings, environ, started, report, client, monotonic, site)
     if check:
         run.attempt(check=True)
         report.duration = round(monotonic() - start_time, 3)
@@ -176,7 +191,10 @@ class _Run:
         report: Report,
         client: Callable[[Connection], VaultClient],
         monotonic: Callable[[], float],
+        site: Site | None,
     ) -> None:
+        self.site = site
+        self.claim: tuple[str | None, int | None] = (None, None)
         self.settings = settings
         self.environ = environ
         self.started = started
@@ -213,9 +231,13 @@ class _Run:
         self.report.destinations = [upload.to_dict() for upload in self.uploads]
 
     def _run_backup(self, check: bool) -> None:
+        if self.site and (standby_reason := self.site.get_skip_reason()):
+            self._skip(standby_reason)
+            return
         client = self.client(self.settings.connection)
+        health = client.status("sys/health")[1]
         # Check this before the login, because a disaster recovery secondary refuses a login without a useful reason.
-        if problem := replication_problem(client.connection.url, client.status("sys/health")[1]):
+        if problem := replication_problem(client.connection.url, health):
             raise VaultConfigError(f"Cannot take a snapshot: {problem}")
         if self.settings.only_on_leader:
             leader = client.leader_address()
@@ -223,6 +245,8 @@ class _Run:
                 self._skip(f"{self.settings.connection.url} is not the leader: {leader} is")
                 return
         take.scan_destinations(self.uploads, self.started, clean=not check)
+        if self.site:
+            self.claim = self.site.claim(self.uploads, health.get("cluster_id"))
         skip_reason = self._get_skip_reason()
         if skip_reason:
             self._skip(skip_reason)
@@ -293,7 +317,7 @@ class _Run:
             for section, reason in dependencies["unreadable"].items()
             if section not in unneeded
         ]
-        origin = replace(origin, dependencies=dependencies)
+        origin = replace(origin, dependencies=dependencies, site=self.claim[0], site_generation=self.claim[1])
         manifest = build_manifest(name, info, origin, taken_at, self._get_flag_reason(info, origin))
         # A forged manifest in a store can cause a healthy snapshot to be flagged. If the snapshot is healthy compared
         # with this host's last one, or there is none, remember it anyway, so that the retention rules protect it.

@@ -47,6 +47,7 @@ _KNOWN_OPTIONS = {
     "seal_key_id",
     "recovery_role",
     "rpo",
+    "site_host",
     *_NUMERIC_OPTIONS,
 }
 

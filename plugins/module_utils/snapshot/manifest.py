@@ -70,6 +70,9 @@ class Manifest(TypedDict, total=False):
     term: int | None
     size: int | None
     stored_size: int | None
+    stored_sha256: str | None
+    site: str | None
+    site_generation: int | None
     sha256: str | None
     key_counts: dict[str, int] | None
     passport: object
@@ -96,6 +99,8 @@ class Origin:
     product: str | None = None
     audit_stanzas: list[str] | None = None
     dependencies: dict[str, Any] | None = None
+    site: str | None = None
+    site_generation: int | None = None
 
 
 def manifest_path(snapshot: Path) -> Path:
@@ -137,6 +142,8 @@ def build_manifest(
         "dependencies": origin.dependencies,
         "flagged": flagged,
     }
+    if origin.site:
+        manifest.update({"site": origin.site, "site_generation": origin.site_generation})
     try:
         return check_fields(manifest, "The manifest")
     except FileError as error:
@@ -289,9 +296,9 @@ def _format_value(value: object) -> str:
 _TEXT = (_is_text, f"a line of at most {_MAX_TEXT_LENGTH} characters")
 _NUMBER = (_is_number, "a 64-bit integer")
 _FIELDS: Mapping[str, tuple[Callable[[object], bool], str]] = {
-    **dict.fromkeys(("format", "index", "term", "size", "stored_size"), _NUMBER),
+    **dict.fromkeys(("format", "index", "term", "size", "stored_size", "site_generation"), _NUMBER),
     **dict.fromkeys(("name", "cluster_name", "cluster_id", "vault_version", "seal_type", "seal_key_id"), _TEXT),
-    **dict.fromkeys(("node", "sha256", "product"), _TEXT),
+    **dict.fromkeys(("node", "sha256", "stored_sha256", "product", "site"), _TEXT),
     "taken_at": (_is_time, "an ISO 8601 timestamp with a time zone"),
     "taken_by": (_is_taken_by, "an object with string values"),
     "key_counts": (_is_counts, "an object with integer values"),

@@ -27,7 +27,7 @@ FIELD: Final = "age"
 """The field of a public manifest that contains the encrypted manifest."""
 PUBLIC_FIELDS = (
     *("format", "name", "taken_at", "index", "term", "size", "sha256"),
-    *("cluster_id", "seal_type", "key_counts", "flagged", "recipients"),
+    *("cluster_id", "seal_type", "key_counts", "flagged", "recipients", "site", "site_generation"),
 )
 """The fields that the backup's retention and its comparison of snapshots need."""
 
@@ -167,7 +167,8 @@ class EncryptedStore:
             sealed = base64.b64encode(self._age.encrypt(json.dumps(manifest).encode(), self._recipients)).decode()
             public = {key: manifest[key] for key in PUBLIC_FIELDS if key in manifest}
             passport = {"key_generation": (manifest.get("passport") or {}).get("key_generation")}
-            manifest = {**public, "passport": passport, "stored_size": self._written[name][1], FIELD: sealed}
+            sha256, size = self._written[name]
+            manifest = {**public, "passport": passport, "stored_size": size, "stored_sha256": sha256, FIELD: sealed}
         self._store.write_manifest(name, manifest)
 
     def read_manifest(self, name: str) -> Optional[Manifest]:

@@ -66,7 +66,8 @@
   when: __vault_snapshot_access.role_id is not defined
 
 - name: Check the secret ID before the agent uses it
-  when: __vault_snapshot_creates_approle and not ansible_check_mode
+  # A stopped standby has no server to log in to.
+  when: __vault_snapshot_creates_approle and not ansible_check_mode and not __vault_snapshot_site.stopped
   block:
     # In check mode, this module only logs in and revokes its token. Unlike the agent, it also logs in on a standby.
     - name: Log in to Vault from the host

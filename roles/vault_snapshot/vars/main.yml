@@ -7,6 +7,14 @@ __vault_snapshot_suffix: "{{ '-' ~ vault_snapshot_name if vault_snapshot_name el
 __vault_snapshot_unit: custodes-snapshot{{ __vault_snapshot_suffix }}
 __vault_snapshot_config_file: /etc/custodes/{{ 'snapshot' ~ __vault_snapshot_suffix ~ '/' if vault_snapshot_name else '' }}snapshot.json
 __vault_snapshot_credentials_directory: "{{ __vault_snapshot_config_file | dirname }}/credentials"
+__vault_snapshot_standby_unit: custodes-standby{{ __vault_snapshot_suffix }}
+__vault_snapshot_stage_directory: /var/lib/custodes-standby
+# A named agent that does not depend on the leader backs up another cluster than the one on this host.
+__vault_snapshot_has_sites: >-
+  {{ groups['vault_site_b'] | default([]) | length > 0 and group_names | intersect(['vault', 'vault_site_b']) | length > 0
+  and (vault_snapshot_only_on_leader | bool or not vault_snapshot_name) }}
+__vault_snapshot_site: >-
+  {{ __vault_snapshot_site_record.content | default('') | b64decode | custodes.security_dr.site_state(inventory_hostname, groups) }}
 __vault_snapshot_destinations: "{{ vault_snapshot_destinations | custodes.security_dr.stores('vault_snapshot_destinations') }}"
 __vault_snapshot_plan: "{{ vault_rpo | default(none) | custodes.security_dr.snapshot_plan([__vault_snapshot_deployed | default({})]) }}"
 __vault_snapshot_nightly_retention: "{{ {} if __vault_snapshot_plan.config else {'retention': {'max_age_days': 30, 'min_count': 7}} }}"
@@ -41,8 +49,12 @@ __vault_snapshot_approle_options:
   role_id: "{{ (__vault_snapshot_access | default({})).role_id | default('', true) }}"
   secret_id_credential: vault-secret-id
 # Without its own URL, the administrator uses the agent's URL and the server name for that URL.
+# For a stopped standby, it uses a node of the active site.
+__vault_snapshot_active_urls: >-
+  {{ __vault_snapshot_site.active_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | select | list }}
 __vault_snapshot_admin_options: >-
   {{ vault_snapshot_admin if vault_snapshot_admin.url is defined else
+  vault_snapshot_admin | combine({'url': __vault_snapshot_active_urls[0]}) if __vault_snapshot_site.stopped and __vault_snapshot_active_urls else
   vault_snapshot_vault | dict2items | selectattr('key', 'in', ['url', 'tls_server_name']) | items2dict | combine(vault_snapshot_admin) }}
 __vault_snapshot_previous_secret_id: "{{ __vault_snapshot_current_secret_id.content | default('') | b64decode | trim }}"
 __vault_snapshot_secret_id_cidrs: "{{ __vault_snapshot_own_address.stdout_lines | default([]) | select | list }}"
@@ -58,7 +70,8 @@ __vault_snapshot_metrics_file: >-
 # The user prometheus owns /var/lib/prometheus, and could replace a subdirectory with a link that systemd cannot resolve. The service would
 # then fail to start, so the unit names the directory that this user cannot replace.
 __vault_snapshot_writable_metrics_path: "{{ vault_snapshot_metrics_directory | regex_replace('^/var/lib/prometheus/.*', '/var/lib/prometheus') }}"
-__vault_snapshot_config: "{{ __vault_snapshot_options | combine(__vault_snapshot_plan.config) }}"
+__vault_snapshot_config: >-
+  {{ __vault_snapshot_options | combine(__vault_snapshot_plan.config, {'site_host': inventory_hostname} if __vault_snapshot_has_sites else {}) }}
 __vault_snapshot_options:
   name: "{{ vault_snapshot_name }}"
   vault: "{{ (__vault_snapshot_approle_options if __vault_snapshot_creates_approle else {}) | combine(vault_snapshot_vault) }}"

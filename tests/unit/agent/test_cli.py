@@ -60,7 +60,7 @@ class Agent:
 def agent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Agent:
     agent = Agent(tmp_path)
 
-    def run(config: dict[str, Any], environ: dict[str, str]) -> Report:
+    def run(config: dict[str, Any], environ: dict[str, str], **_options: object) -> Report:
         agent.received_configs.append(config)
         return agent.report
 
@@ -144,7 +144,7 @@ def test_usage_errors(argv: list[str]) -> None:
 
 def test_sigterm_ends_the_run_with_an_exception(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
     """SIGTERM must raise an exception, so that `run_job` can record it."""
-    monkeypatch.setattr(job, "run_job", lambda *_args: os.kill(os.getpid(), signal.SIGTERM))
+    monkeypatch.setattr(job, "run_job", lambda *_args, **_options: os.kill(os.getpid(), signal.SIGTERM))
     before = signal.getsignal(signal.SIGTERM)
     try:
         with pytest.raises(SystemExit, match="stopped by SIGTERM"):

@@ -32,7 +32,7 @@ def count_pings(service: Receiver) -> tuple[int, int]:
 
 
 def back_up(service: Receiver, directory: Path, monkeypatch: pytest.MonkeyPatch, result: str) -> tuple[int, str]:
-    def run_job(config: dict[str, Any], _environ: object) -> job.Report:
+    def run_job(config: dict[str, Any], _environ: object, **_options: object) -> job.Report:
         assert "heartbeat" not in config
         if result == "stopped":
             raise SystemExit

@@ -1,0 +1,55 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The commands that read the site record of a host. The agent for pods does not contain them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, TextIO
+
+from ..base.errors import ConfigError, CustodesError
+from ..base.text import escape_line
+from .config import enable_site_packages, read_config, switch_to_directory_owner
+from .snapshot import CONFIG, FAILED, OK, Snapshot
+
+if TYPE_CHECKING:
+    import argparse
+
+
+class HostSnapshot(Snapshot):
+    __doc__ = Snapshot.__doc__
+
+    @staticmethod
+    def get_site(config: Mapping[str, Any]) -> Any:
+        """Return the `job.Site` of this host."""
+        from ..backup.own_site import OwnSite  # noqa: PLC0415 - detection must run without hvac
+
+        return OwnSite(config)
+
+
+class Standby:
+    """On the standby site, stage the newest snapshot (Vault) or compare this node with the leader (OpenBao)."""
+
+    name = "standby"
+
+    @staticmethod
+    def add_arguments(parser: argparse.ArgumentParser) -> None:
+        """Add this command's options."""
+        parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
+
+    @staticmethod
+    def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
+        """Run this command. Return the exit code. Raises ConfigError."""
+        enable_site_packages()
+        from ..backup.standby import run_standby  # noqa: PLC0415 - detection must run without hvac
+
+        config = read_config(options.config, environ)
+        switch_to_directory_owner(config.get("state_directory"))
+        try:
+            report = run_standby(config)
+        except CustodesError as error:
+            raise ConfigError(str(error)) from error
+        lines = [report.summary, *(f"Warning: {warning}" for warning in report.warnings), *report.problems]
+        out.write("\n".join(map(escape_line, lines)) + "\n")
+        return FAILED if report.problems else OK
