@@ -20,6 +20,7 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sites
 from lab.binaries import vault_binary
 from lab.hosts import Hosts, agent_venv, wheels
 from lab.pki import Authority, write_private
@@ -380,3 +381,21 @@ def test_objective_sets_the_timer_and_keeps_the_installed_retention(site: Site, 
 def members(agent: bytes) -> dict[str, bytes]:
     with zipfile.ZipFile(io.BytesIO(agent)) as archive:
         return {name: archive.read(name) for name in archive.namelist()}
+
+
+def test_stopped_standby_stages_the_snapshot_instead_of_taking_one(site: Site, tmp_path: Path) -> None:
+    site.run("systemctl", "start", SERVICE)
+    before = site.snapshots()
+    inventory = tmp_path / "site_b.json"
+    inventory.write_text(json.dumps({"vault_site_b": {"hosts": {"vault-1": {}}}}))
+    record = json.dumps({**sites.INITIAL, "format": 1, "site": "b", "follows": False})
+    site.run("sh", "-c", 'echo "$0" > /etc/custodes/site.json; chmod 644 /etc/custodes/site.json', record)
+    try:
+        finished = site.converge("-i", str(inventory))
+        assert finished.rc == 0, finished.output
+        assert site.snapshots() == before
+        assert site.run("ls", sites.STAGE_DIRECTORY).split() == [max(before), f"{max(before)}.json"]
+        assert 'vault_site_stopped{vault_host="vault-1"} 1' in site.run("cat", METRICS.replace(".prom", "_site.prom"))
+        assert site.show("custodes-standby.timer", "ActiveState") == "active"
+    finally:
+        site.run("sh", "-c", "rm /etc/custodes/site.json; systemctl disable --now custodes-standby.timer || true")

@@ -441,6 +441,16 @@ situations:
       'vault_snapshot_last_run_result{result="failed"}': [0, 1, 0]
       'vault_snapshot_last_run_result{result="skipped"}': [0, 0, 1]
 
+  - alert: VaultStandbySiteLagging
+    fault: The standby site reports no current copy
+    near_miss: One comparison with the leader fails
+    job: node
+    series:
+      'vault_site_active{instance="a-1"}': 1
+      vault_site_active: 0
+      vault_site_copy_max_age_seconds: 180
+      vault_site_copy_timestamp_seconds: ["now-30", ~, "~ ~ ~ ~ ~ ~ ~ now-30"]
+
   - alert: VaultRestoreTestFailed
     fault: A restore test fails
     near_miss: A restore test passes

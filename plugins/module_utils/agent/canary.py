@@ -76,6 +76,7 @@ def format_report(report: Mapping[str, Any]) -> str:
     """Format a run's report for a terminal or the journal."""
     if not report:
         return "There is no recorded run yet. Start one: systemctl start custodes-canary.service\n"
-    result = f"FAILED: {report['problem']}" if report["problem"] else "Vault serves requests."
+    success = "Skipped, because this node is a stopped standby." if report.get("standby") else "Vault serves requests."
+    result = f"FAILED: {report['problem']}" if report["problem"] else success
     lines = [f"{report['name']}, {report['started']}, {sum(report['steps'].values()):.2f} s: {result}"]
     return "\n".join(map(escape_line, lines + [f"Warning: {warning}" for warning in report["warnings"]])) + "\n"

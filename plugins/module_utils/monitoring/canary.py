@@ -6,11 +6,13 @@
 from __future__ import annotations
 
 import os
+import socket
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any, Optional
+from urllib.parse import urlsplit
 
 from ..base import textfile
 from ..base.errors import (
@@ -28,6 +30,7 @@ from ..base.times import format_now
 from ..base.untrusted import DataError
 from ..net.deadline import run_within
 from ..notify import heartbeat
+from ..vault import sites
 from ..vault.client import VaultClient
 from .canary_audit import check_delivery
 from .canary_requests import Steps
@@ -60,10 +63,25 @@ def check_single_cluster(settings: Settings) -> None:
         )
 
 
+def probes_stopped_standby(url: str) -> bool:
+    """Return whether the URL leads to this host, and the site record says that its server is stopped."""
+    with suppress(FileError, OSError, ValueError):
+        record = sites.read_site(sites.RECORD_FILE)
+        if record and record["site"] != record["active"] and not record.get("follows"):
+            family, kind, _protocol, _name, address = socket.getaddrinfo(
+                urlsplit(url).hostname, 1, 0, socket.SOCK_DGRAM
+            )[0]
+            # Connecting a UDP socket selects the source address, but sends nothing.
+            with socket.socket(family, kind) as probe:
+                probe.connect(address)
+                return address[0] == probe.getsockname()[0] or str(address[0]).startswith("127.")
+    return False
+
+
 def render_metrics(report: Mapping[str, Any], steps: Iterable[str]) -> str:
     """Return the content of the metrics file. `steps` has the names of all configured steps."""
-    vault = {"vault": report["name"]}
-    failed = [({**vault, "step": name}, name == report["failed_step"]) for name in steps]
+    vault, is_standby = {"vault": report["name"]}, report.get("standby")
+    failed = [({**vault, "step": name}, name == report["failed_step"]) for name in steps if not is_standby]
     durations = [({**vault, "step": name}, seconds) for name, seconds in report["steps"].items()]
     audit = {
         key: [({**vault, "backend": name}, result[key]) for name, result in report.get("audit", {}).items()]
@@ -71,6 +89,7 @@ def render_metrics(report: Mapping[str, Any], steps: Iterable[str]) -> str:
     }
     families: list[textfile.Family] = [
         ("last_run_timestamp_seconds", "End time of the last run.", [(vault, time.time())]),
+        ("standby", "1 if the canary sends no requests, because its node is a stopped standby.", [(vault, is_standby)]),
         ("step_failed", "Whether the last run failed in this step.", failed),
         ("step_duration_seconds", "Duration of a step in the last run, including retries.", durations),
         ("audit_delivered", "Whether a log backend has a recent audit entry of the canary.", audit["found"]),
@@ -112,6 +131,11 @@ class Run:
             "problem": None,
             "warnings": self._steps.warnings,
         }
+        if probes_stopped_standby(self._settings.connection.url):
+            # Without a ping, the heartbeat depends on the canaries of the active site.
+            report["standby"] = True
+            self._write_metrics(report)
+            return self._save(report)
         previous = read_last_report(self._settings) if self._settings.audit_backends else {}
         # The metrics keep the last result until the backends have responded.
         report.update({"audit": previous["audit"]} if "audit" in previous else {})
@@ -128,6 +152,9 @@ class Run:
             report["warnings"].append(warning)
         if self._settings.audit_backends and not self._stopped:
             self._check_audit_log(report, previous.get("request_id"))
+        return self._save(report)
+
+    def _save(self, report: dict[str, Any]) -> dict[str, Any]:
         try:
             write_json(os.path.join(self._settings.state_directory, "state.json"), report)
         except FileError as error:

@@ -100,6 +100,25 @@ groups:
           min by (cluster, namespace, job, instance) (vault_core_unsealed{job="vault"})
         labels: {component: vault}
 
+      # The names of the hosts whose server is a stopped standby: those that the snapshot agent reports, and the host of its target.
+      # The last value covers a reboot.
+      - record: security:vault_stopped_host:info
+        expr: >-
+          group by (cluster, vault_host) ((last_over_time(vault_site_stopped[10m])
+          or label_replace(group by (cluster, instance) (last_over_time(vault_site_stopped[10m])),
+          "vault_host", "$1", "instance", "(?:https?://)?[[]?([^]/]+?)[]]?(?::[0-9]+)?(?:/.*)?"))
+          unless on (cluster, instance) last_over_time(vault_site_active[10m]) == 1)
+        labels: {component: vault}
+
+      # The Vault targets on these hosts. With only one cluster, the node_exporter targets may have no `cluster` label.
+      - record: security:vault_stopped:info
+        expr: >-
+          label_replace(up{job=~"vault|vault-health"}, "vault_host", "$1", "instance", "(?:https?://)?[[]?([^]/]+?)[]]?(?::[0-9]+)?(?:/.*)?")
+          and on (cluster, vault_host) security:vault_stopped_host:info
+          or label_replace(up{job=~"vault|vault-health"}, "vault_host", "$1", "instance", "(?:https?://)?[[]?([^]/]+?)[]]?(?::[0-9]+)?(?:/.*)?")
+          and on (vault_host) security:vault_stopped_host:info{cluster=""}
+        labels: {component: vault}
+
       # Records per second that each output should deliver: the input, without the records that filters drop. An OTLP input also
       # counts the spans that it discards, so the rule counts its logs at the filter otlp-flatten.
       - record: security:log_records:rate1m
@@ -450,8 +469,8 @@ groups:
       # Status code 0 means that the probe got no response. Standby nodes return 429, 472 or 473, and count as up.
       - alert: VaultDown
         expr: >-
-          up{job="vault"} == 0
-          or probe_http_status_code{job="vault-health"} == 0
+          (up{job="vault"} == 0 or probe_http_status_code{job="vault-health"} == 0)
+          unless on (cluster, job, instance) security:vault_stopped:info
           or absent(up{job=~"vault|vault-health"}) and on () time() - max(timestamp(up)) < 70
         for: 20s
         labels: {severity: critical, component: vault}

@@ -20,7 +20,8 @@ groups:
             Applications are probably affected too, even if sys/health reports no problem.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-requests-failing.md
 
-      # The terms find an old result, a result that has disappeared, a cluster without a canary, and no canary at all.
+      # The terms find an old result, a result that has disappeared, a cluster without a canary, a cluster whose canaries
+      # are all on its stopped site, and no canary at all.
       - alert: VaultCanarySilent
         expr: >-
           (
@@ -30,6 +31,7 @@ groups:
           )) > (180)
           or (
           group by (cluster) (up{job="vault"}) unless on (cluster) last_over_time(vault_canary_last_run_timestamp_seconds[1h])
+          or group by (cluster) (vault_canary_standby) unless on (cluster) vault_canary_step_failed
           or on () absent_over_time(vault_canary_last_run_timestamp_seconds[1h])
           )
           )

@@ -91,6 +91,23 @@ groups:
             targets of the Vault hosts need the same cluster label as the Vault targets.{{ end }}{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-metrics-missing.md
 
+      # Only hosts with a second site export vault_site_active. A failover uses the most advanced copy, so one current host is enough.
+      # The `for` duration covers one failed run of the timer.
+      - alert: VaultStandbySiteLagging
+        expr: >-
+          group by (cluster, vault) (last_over_time(vault_site_active[10m]))
+          unless on (cluster, vault) time() - vault_site_copy_timestamp_seconds <= vault_site_copy_max_age_seconds
+        for: 80s
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The standby site of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} lags or is unavailable.
+          description: >-
+            No host of the standby site reports a current copy of the data. A failover would lose more data than planned, or
+            is impossible. The reason is in the journal of custodes-standby.service on these hosts.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-standby-site-lagging.md
+
       - alert: VaultRestoreTestFailed
         expr: vault_snapshot_restore_result{result="passed"} == 0
         keep_firing_for: 1m

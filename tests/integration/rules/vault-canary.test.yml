@@ -73,3 +73,18 @@ tests:
     alert_rule_test:
       - {eval_time: 6m, alertname: VaultCanarySilent}
       - {eval_time: 10m, alertname: VaultCanarySilent}
+
+  - name: A canary on a stopped standby is quiet, unless the active site has none
+    interval: 1m
+    input_series:
+      - {series: 'vault_canary_last_run_timestamp_seconds{cluster="both",instance="a1",vault="a1"}', values: 0+60x5}
+      - {series: 'vault_canary_step_failed{cluster="both",instance="a1",vault="a1",step="login"}', values: 0x5}
+      - {series: 'vault_canary_last_run_timestamp_seconds{cluster="both",instance="b1",vault="b1"}', values: 0+60x5}
+      - {series: 'vault_canary_standby{cluster="both",instance="b1",vault="b1"}', values: 1x5}
+      - {series: 'vault_canary_last_run_timestamp_seconds{cluster="one",instance="b1",vault="b1"}', values: 0+60x5}
+      - {series: 'vault_canary_standby{cluster="one",instance="b1",vault="b1"}', values: 1x5}
+      - {series: 'up{job="node"}', values: 1x5}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname=~"VaultCanarySilent|VaultRequestsFailing",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="one"}', value: 1}]

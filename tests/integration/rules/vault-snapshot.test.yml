@@ -231,3 +231,33 @@ tests:
       - {series: 'vault_snapshot_destination_success{instance="b", destination="optional"}', values: '0x13'}
     promql_expr_test:
       - {eval_time: 3h, expr: 'count_over_time(ALERTS{alertname="VaultSnapshotStale"}[1d])'}
+
+  - name: The standby site is current, outdated, lost, without a copy, or also active
+    interval: 1m
+    input_series:
+      - {series: 'vault_site_active{cluster="current",instance="a1"}', values: 1x40}
+      - {series: 'vault_site_copy_timestamp_seconds{cluster="current",instance="b1"}', values: 0+60x40}
+      - {series: 'vault_site_copy_max_age_seconds{cluster="current",instance="b1"}', values: 1800x40}
+      - {series: 'vault_site_copy_timestamp_seconds{cluster="current",instance="b2"}', values: 0x40}
+      - {series: 'vault_site_copy_max_age_seconds{cluster="current",instance="b2"}', values: 1800x40}
+      - {series: 'vault_site_active{cluster="outdated",instance="a1"}', values: 1x40}
+      - {series: 'vault_site_copy_timestamp_seconds{cluster="outdated",instance="b1"}', values: 0x40}
+      - {series: 'vault_site_copy_max_age_seconds{cluster="outdated",instance="b1"}', values: 1800x40}
+      - {series: 'vault_site_active{cluster="lost",instance="a1"}', values: 1x40}
+      - {series: 'vault_site_copy_timestamp_seconds{cluster="lost",instance="b1"}', values: 0x4 stale}
+      - {series: 'vault_site_copy_max_age_seconds{cluster="lost",instance="b1"}', values: 1800x4 stale}
+      - {series: 'vault_site_active{cluster="empty",instance="b1"}', values: 0x40}
+      - {series: 'vault_site_copy_max_age_seconds{cluster="empty",instance="b1"}', values: 1800x40}
+      - {series: 'vault_site_active{cluster="split",instance="a1"}', values: 1x40}
+      - {series: 'vault_site_active{cluster="split",instance="b1"}', values: 1x40}
+      - {series: 'vault_snapshot_last_run_timestamp_seconds{cluster="single",instance="a1"}', values: 0x40}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="VaultStandbySiteLagging",alertstate="firing"})
+        eval_time: 29m
+        exp_samples:
+          - {labels: '{cluster="lost"}', value: 1}
+          - {labels: '{cluster="empty"}', value: 1}
+          - {labels: '{cluster="split"}', value: 1}
+      - expr: count by (cluster) (ALERTS{alertname="VaultStandbySiteLagging",alertstate="firing",cluster=~"current|outdated"})
+        eval_time: 40m
+        exp_samples: [{labels: '{cluster="outdated"}', value: 1}]

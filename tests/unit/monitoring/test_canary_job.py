@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
+from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
@@ -21,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary_settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sites
 
 READ, CREDENTIAL, REVOKE = "kv/custodes-canary", "db/creds/c", "sys/leases/revoke/db/creds/c/1"
 CONFIG = {
@@ -154,3 +157,28 @@ def test_refuses_a_second_cluster_by_name(vault: Vault, tmp_path: Path) -> None:
 def test_names_the_invalid_option(change: dict[str, Any]) -> None:
     with pytest.raises(ConfigError, match=f"'{next(iter(change))}"):
         Settings.from_config({**CONFIG, "state_directory": "/state", **change})
+
+
+@pytest.mark.parametrize(
+    ("host", "record", "pauses"),
+    [
+        ("127.0.0.1", {"site": "b"}, True),
+        ("127.0.0.1", {"site": "a", "active": "b"}, True),
+        ("127.0.0.1", {"site": "b", "active": "b"}, False),
+        ("127.0.0.1", {"site": "b", "follows": True}, False),
+        ("elsewhere", {"site": "b"}, False),
+    ],
+)
+def test_pauses_only_if_it_probes_its_own_stopped_standby(vault, tmp_path, monkeypatch, host, record, pauses):
+    monkeypatch.setattr(sites, "RECORD_FILE", str(tmp_path / "site.json"))
+    sites.write_site(record, sites.RECORD_FILE)
+    if host == "elsewhere":
+        probe = mock.MagicMock()
+        probe.__enter__.return_value.getsockname.return_value = ("192.0.2.1", 5)
+        monkeypatch.setattr(canary.socket, "socket", lambda *_: probe)
+        monkeypatch.setattr(canary.socket, "getaddrinfo", lambda *_: [(2, 2, 0, "", ("192.0.2.2", 1))])
+    vault.settings = replace(vault.settings, connection=replace(vault.settings.connection, url=f"https://{host}:8200"))
+    assert vault.run()["problem"] is None
+    metrics = vault.metrics.read_text()
+    assert (not vault.paths, "vault_canary_standby" in metrics, "step_failed" not in metrics) == (pauses,) * 3
+    assert "vault_canary_last_run_timestamp_seconds" in metrics
