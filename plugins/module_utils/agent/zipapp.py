@@ -148,10 +148,10 @@ def build_for_pod(interpreter: str) -> bytes:
 
 
 def _shorten_docstrings(code: bytes) -> bytes:
-    """Empty the docstrings of functions, and keep the first line of the others. Line numbers stay right."""
+    """Empty the docstrings of modules and functions, and keep the first line of others. Line numbers stay right."""
     lines = code.split(b"\n")
     for node in _walk_statements(ast.parse(code)):
-        if isinstance(node, ast.FunctionDef) and ast.get_docstring(node):
+        if isinstance(node, (ast.Module, ast.FunctionDef)) and ast.get_docstring(node):
             text = node.body[0]
             lines[text.lineno - 1] = b" " * text.col_offset + b'"""' * (1 + (text.end_lineno == text.lineno))
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
