@@ -9,6 +9,7 @@ import re
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import metrics as snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import standby
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import METRICS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
@@ -41,11 +42,15 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
         + record.render_metrics([])
         + recovery.render_metrics({"status": "failed", "nodes": []}, 1.0)
         + canary.render_metrics({"name": "a", "failed_step": None, "steps": {"login": 1}, "audit": audit}, ["login"])
+        + canary.render_metrics({"name": "a", "steps": {}, "standby": True}, [])
+        + standby.render_metrics({"site_host": "b1"}, {"site": "b", "active": "a", "outdated": []}, 1)
         + restore_test.render_metrics({"result": "passed", "last_passed": 1, "seconds": 1})
     )
     recorded_names = [rule["record"] for rule in read_rules() if "record" in rule]
     documented_names = re.findall(r"^\| `([\w:]+)` \|", (REFERENCE / "metrics.md").read_text(), re.MULTILINE)
-    assert sorted([*documented_names, *METRICS]) == sorted([*re.findall(r"# TYPE (\w+)", exposition), *recorded_names])
+    assert sorted([*documented_names, *METRICS]) == sorted(
+        [*set(re.findall(r"# TYPE (\w+)", exposition)), *recorded_names]
+    )
 
 
 def test_documented_playbooks_match_the_playbook_files() -> None:

@@ -98,8 +98,13 @@ def _read_state(node: VaultClient) -> dict[str, Any]:
 
 
 def _write_metrics(config: Mapping[str, Any], record: sites.SiteRecord, copy_time: float | None) -> None:
-    if not config.get("metrics_file"):
-        return
+    if config.get("metrics_file"):
+        path = Path(config["metrics_file"])
+        textfile.write(path.with_name(f"{path.stem}_site.prom"), render_metrics(config, record, copy_time))
+
+
+def render_metrics(config: Mapping[str, Any], record: sites.SiteRecord, copy_time: float | None) -> str:
+    """Return the content of the metrics file. For `copy_time`, see `Report`."""
     is_active = record["site"] == record["active"]
     is_stopped = not is_active and sites.must_stay_stopped(record, record["site"], config.get("site_host") or "")
     max_age = MAX_CHECK_AGE if record.get("follows") else read_rpo(config.get("rpo"), "rpo") or NIGHTLY_RPO
@@ -114,5 +119,4 @@ def _write_metrics(config: Mapping[str, Any], record: sites.SiteRecord, copy_tim
         ("copy_timestamp_seconds", "Time up to which this standby has the data.", [(labels, copy_time)]),
         ("copy_max_age_seconds", "Maximum acceptable age of that time.", [(labels, None if is_active else max_age)]),
     ]
-    path = Path(config["metrics_file"])
-    textfile.write(path.with_name(f"{path.stem}_site.prom"), textfile.render_gauges("vault_site_", families))
+    return textfile.render_gauges("vault_site_", families)
