@@ -5,6 +5,7 @@
 
 import json
 import os
+import shlex
 import shutil
 import sys
 from pathlib import Path
@@ -12,6 +13,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from integration.test_store_contract import put
+from lab.documented import commands
 from lab.playbook import ROOT, Playbook, Run, accessors, ansible_playbook, make_origin, take_snapshot
 from lab.processes import spawn, wait_for
 from lab.recovery import Recovery
@@ -88,7 +90,7 @@ def run_in_kit(kit, command, *answers, records="vault-recovery"):
     env["ANSIBLE_VERBOSITY"] = "3"
     terminal = Terminal()
     with (log_file := kit.with_name("output")).open("wb") as log:
-        process = spawn(terminal.attach([*ansible_playbook(), *command.split()]), log, env=env, cwd=kit)
+        process = spawn(terminal.attach([*ansible_playbook(), *shlex.split(command)]), log, env=env, cwd=kit)
     run = Run(process, log_file, kit / records)
 
     def answer(prompt, text, is_asked):
@@ -136,6 +138,23 @@ def test_a_moved_kit_recovers_the_cluster_without_an_argument(lab, tmp_path, req
     assert not [key for key in origin.keys if key in finished.output + finished.record_file.read_text()]
     assert f"task path: {kit}/collections/" in finished.output
     assert f"task path: {ROOT}" not in finished.output
+
+
+@pytest.mark.extra
+def test_the_rehearsal_of_the_guide_keeps_its_own_records(lab, tmp_path, request):
+    """The emptied node of the source cluster is the spare node."""
+    origin = make_origin(lab, "kit-rehearsal", nodes=1, awskms=False, database=False)
+    request.addfinalizer(origin.cluster.destroy)
+    kit = write_kit(lab, origin.cluster, origin.seed, tmp_path)
+    (kit / "inventory.yml").rename(kit / "spare-nodes.yml")
+    [command] = commands((ROOT / "docs/guides/recovery.md").read_text().split("### Rehearse\n")[1].split("\n#")[0])
+    shares = take_turns(origin.cluster)
+    origin.cluster.wipe_and_start()
+
+    finished = run_in_kit(kit, command.text.removeprefix("ansible-playbook "), *shares, records="rehearsal")
+
+    assert finished.record["status"] == "recovered"
+    assert not (kit / "vault-recovery").exists()
 
 
 @pytest.mark.extra

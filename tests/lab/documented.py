@@ -48,18 +48,14 @@ UNCHECKED = {
     **dict.fromkeys(("cd", "export", "read", "source"), "shell builtin"),
     "ssh": "standard tool on every controller",
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
-    "git": "it needs the address of the reader's repository",
     "helm": "its options depend on the chart",
     "kubectl": "its options depend on the cluster",
     ".venv/bin/pytest": "it is part of the project's environment",
     "make": "the Makefile's targets are this project's own tests",
-    "pip": "it installs this project's requirements",
-    "ansible-galaxy": "the artefact's own test runs it",
+    **dict.fromkeys(("git", "pip", "ansible-galaxy"), "test_guide_commands.py runs the installation"),
     "ansible-vault": "it needs a password",
     "aws": "not part of the project's environment",
     "ansible-builder": "not part of the project's environment",
-    "ansible-navigator": "not part of the project's environment",
-    "ansible-pull": "it needs a repository of the user's",
 }
 
 

@@ -1,0 +1,83 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run the commands that install the collection and create the recovery's login, as the manual prints them."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+import subprocess
+
+import pytest
+from lab.documented import ROOT, commands
+from lab.processes import wait_for
+from tools import dist
+
+pytestmark = pytest.mark.extra
+
+GUIDE = "docs/guides/install.md"
+
+
+def read_section(page, heading):
+    section = (ROOT / page).read_text().split(f"# {heading}\n")[1].split("\n#")[0]
+    return [command.text for command in commands(section)]
+
+
+def run_in_shell(lines, directory, home):
+    home.mkdir(exist_ok=True)
+    env = {name: value for name, value in os.environ.items() if not name.startswith(("ANSIBLE_", "PYTHON"))}
+    env |= {"HOME": str(home), "LC_ALL": "C.UTF-8"}
+    command = ["bash", "-ec", "\n".join(lines)]
+    run = subprocess.run(command, cwd=directory, env=env, input="", capture_output=True, text=True, check=False)
+    assert run.returncode == 0, run.stdout[-3000:] + run.stderr[-3000:]
+    return run.stdout
+
+
+def assert_installed(home):
+    check = ["source ~/custodes/bin/activate", "ansible-doc custodes.security_dr.vault_raft_snapshot"]
+    assert f"{home}/.ansible/collections/" in run_in_shell([*check, "python -c 'import hvac, boto3'"], home, home)
+
+
+def test_the_readme_installs_from_a_clone(tmp_path):
+    lines = [line.replace("GIT_URL", shlex.quote(str(ROOT))) for line in read_section("README.md", "Install")]
+    run_in_shell(lines, tmp_path, tmp_path / "home")
+    assert_installed(tmp_path / "home")
+
+
+def test_the_artifact_installs_without_a_package_index(tmp_path):
+    directory = dist.build(tmp_path / "dist").parent
+    install = read_section(GUIDE, "From a release artifact")
+    download, offline = read_section(GUIDE, "Without a network")
+    unpack = [line for line in install if line.startswith("tar ")]
+    pip = ["python3 -m venv ~/pip", "source ~/pip/bin/activate"]
+    run_in_shell([*pip, *unpack, download], directory, tmp_path / "before")
+    run_in_shell([offline, *install], directory, tmp_path / "home")
+    assert_installed(tmp_path / "home")
+
+
+def test_the_login_of_the_recovery_guide_reads_the_canary(lab, tmp_path, request):
+    cluster = lab.cluster("guide-login", nodes=1, awskms=False)
+    request.addfinalizer(cluster.destroy)
+    cluster.initialize()
+    leader, token = cluster.leader(), cluster.root_token
+    section = (ROOT / "docs/guides/recovery.md").read_text().split("### The login\n")[1].split("\n### ")[0]
+    (tmp_path / "recovery.hcl").write_text(re.findall(r"(?s)```hcl\n(.*?)```", section)[0])
+    env = {"VAULT_ADDR": leader.address, "VAULT_CACERT": str(cluster.ca_file), "VAULT_TOKEN": token}
+    env |= {"VAULT_FORMAT": "json", "HOME": str(tmp_path)}
+    printed = {}
+    for command in commands(section):
+        arguments = shlex.split(command.text)[1:]
+        if arguments[0] == "kv":
+            # The server sets up a new KV mount in the background.
+            wait_for("the mount is ready", lambda: leader.request("GET", "secret/config", token=token).ok)
+        output = subprocess.check_output([cluster.server.path, *arguments], env=env, cwd=tmp_path, text=True)
+        if output.startswith("{"):
+            printed |= json.loads(output)["data"]
+
+    client = cluster.client()
+    client.auth.approle.login(printed["role_id"], printed["secret_id"])
+    assert client.token != token
+    assert client.read("secret/data/dr/canary")["data"]["data"] == {"value": "ok"}
