@@ -21,7 +21,7 @@
         __active_site_hosts: "{{ groups['vault'] | default([]) + groups['vault_site_b'] }}"
         __active_site_services: >-
           {{ ['vault', 'openbao', hostvars[item].vault_recovery_service | default(''), hostvars[item].vault_server_service | default('')] | select }}
-        ansible_ssh_timeout: "{{ hostvars[item].ansible_ssh_timeout | default(5) }}"
+        ansible_ssh_timeout: "{{ hostvars[item | default(inventory_hostname)].ansible_ssh_timeout | default(5) }}"
       register: __active_site_answers
       # A shared SSH connection to a host that has just failed does not time out.
       timeout: 20

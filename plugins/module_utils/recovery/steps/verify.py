@@ -24,7 +24,9 @@ from ...base.files import read_json
 from ...snapshot.chosen import ChosenSnapshot
 from ...vault.canaries import Reads, read_secrets
 from ...vault.cluster import read_cluster, wait_for
+from ...vault.health import Autopilot
 from ...vault.join import HalfJoinedError, join_and_unseal, join_empty_nodes
+from ...vault.operator import promote
 from ..context import Context
 from ..decide import can_rejoin
 from ..journal import INIT_FILE
@@ -251,6 +253,15 @@ def postcheck(context: Context) -> None:
         )
 
 
+def _list_missing_voters(context: Context, autopilot: Autopilot) -> list[str]:
+    """Return the non-voters in the active one of two sites. An emptied node of site B joins as a non-voter."""
+    settings = context.settings
+    if settings.drill or len(settings.production) <= len(settings.hosts):
+        return []
+    own = [host.node_id or host.name for host in settings.hosts if host.url in context.nodes]
+    return [one["id"] for one in autopilot.get("servers", ()) if one["id"] in own and one["node_type"] == "non-voter"]
+
+
 def wait_redundant(context: Context) -> None:
     """Wait until the cluster tolerates the loss of a node. The secrets are readable, so a timeout is only noted."""
     # A token from a child namespace can never read the autopilot state, and waiting promotes no node.
@@ -260,6 +271,9 @@ def wait_redundant(context: Context) -> None:
         with context.session() as client:
             nodes = [client.for_node(url) for url in context.nodes]
             autopilot = wait_for(nodes, "redundant", timeout).autopilot or {}
+            if node_ids := _list_missing_voters(context, autopilot):
+                promote(client, node_ids, timeout)
+                autopilot = wait_for(nodes, "redundant", timeout).autopilot or {}
         redundant, voters = bool(autopilot.get("failure_tolerance")), len(autopilot.get("voters", ()))
         context.run["voters"] = voters
         problem = "" if redundant else f"the number of voters is {voters}, and three are needed"
