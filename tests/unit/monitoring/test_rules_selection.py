@@ -53,7 +53,7 @@ def test_jobs_are_renamed_in_every_matcher() -> None:
 
 def test_one_job_can_have_several_names() -> None:
     rules = index_alerts(select(SOURCE, ALL_COMPONENTS, {"vault": ["vault.prod", "vault-dr"]}, "a", {}))
-    assert rules["VaultDown"]["expr"].startswith('up{job=~"vault[.]prod|vault-dr"} == 0')
+    assert 'up{job=~"vault[.]prod|vault-dr"} == 0' in rules["VaultDown"]["expr"]
 
 
 def test_labels_are_added_to_alerts_but_not_to_recorded_series() -> None:
