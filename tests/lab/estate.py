@@ -27,7 +27,7 @@ import requests
 import yaml
 
 from .binaries import server
-from .hosts import Hosts, podman
+from .hosts import Host, Hosts, podman
 from .lab import Lab
 from .operator_shell import create_home
 from .pki import write_private
@@ -69,7 +69,7 @@ listener "tcp" {{
 storage "raft" {{
   path = "/srv/secrets/raft"
   node_id = "node{number}"
-  performance_multiplier = 1
+  performance_multiplier = {multiplier}
 {joins}}}
 """
 _JOIN = """\
@@ -190,8 +190,8 @@ class Estate:
         wait_for(f"{field} in the answer of {url}/v1/{path}", is_set, 180)
 
 
-def create(hosts: Hosts, lab: Lab, directory: Path) -> dict[str, Any]:
-    """Install and initialize the cluster, start S3, and give the operator an inventory. Return that of Molecule."""
+def install(hosts: Hosts, lab: Lab, *, multiplier: int = 1) -> list[Host]:
+    """Install the server on the nodes, and return them. The server's default for Raft's `multiplier` is 5."""
     nodes, is_vault = [hosts.host(name) for name in NODES], server().product == "Vault"
     for number, node in enumerate(nodes, start=1):
         cert_file, key_file = lab.authority.issue(node.name, [node.name, node.address])
@@ -199,14 +199,26 @@ def create(hosts: Hosts, lab: Lab, directory: Path) -> dict[str, Any]:
         peers = [peer for peer in nodes if peer is not node and (is_vault or number > 1)]
         joins = "".join(_JOIN.format(address=peer.address) for peer in peers)
         extra = "disable_mlock = true" if is_vault else ""
+        config = _CONFIG.format(address=node.address, number=number, joins=joins, extra=extra, multiplier=multiplier)
         files = {
             "/lib/systemd/system/secrets.service": _UNIT,
-            "/srv/secrets/conf/main.hcl": _CONFIG.format(address=node.address, number=number, joins=joins, extra=extra),
+            "/srv/secrets/conf/main.hcl": config,
             "/srv/secrets/tls/company-ca.crt": lab.authority.ca_file.read_text(),
             "/srv/secrets/tls/node.crt": cert_file.read_text(),
             "/srv/secrets/tls/node.key": key_file.read_text(),
         }
         hosts.run(node.name, "sh", "-ec", _INSTALL, "sh", *(word for pair in files.items() for word in pair))
+    return nodes
+
+
+def format_seal(kind: str, options: Mapping[str, str]) -> str:
+    """Return a seal stanza."""
+    return "".join([f'seal "{kind}" {{\n', *(f'  {name} = "{value}"\n' for name, value in options.items()), "}\n"])
+
+
+def create(hosts: Hosts, lab: Lab, directory: Path) -> dict[str, Any]:
+    """Install and initialize the cluster, start S3, and give the operator an inventory. Return that of Molecule."""
+    nodes, is_vault = install(hosts, lab), server().product == "Vault"
     s3, home, seals = lab.seaweedfs, lab.directory / "operator", {"shamir": ""}
     environment = {
         **create_home(home, has_collection=True),
@@ -228,7 +240,7 @@ def create(hosts: Hosts, lab: Lab, directory: Path) -> dict[str, Any]:
         kms = lab.moto
         keys = variables["lab_kms"] = {"access_key": kms.access_key, "secret_key": kms.secret_key}
         options = {"region": kms.region, "endpoint": kms.endpoint, "kms_key_id": kms.key_id, **keys}
-        seals["awskms"] = "".join(['seal "awskms" {\n', *(f'  {k} = "{v}"\n' for k, v in options.items()), "}\n"])
+        seals["awskms"] = format_seal("awskms", options)
     state = {
         "containers": [node.container for node in nodes],
         "urls": [f"https://{node.address}:8200" for node in nodes],

@@ -10,6 +10,7 @@ LAB_SUITE selects the release: bookworm (Debian 12, the default) or trixie (Debi
 from __future__ import annotations
 
 import hashlib
+import ipaddress
 import json
 import os
 import pwd
@@ -46,7 +47,7 @@ _PACKAGES = {
 
 _INCLUDE = (
     "systemd,systemd-sysv,dbus,python3,python3-apt,python3-packaging,python3-venv,sudo,iproute2,procps,curl,"
-    "ca-certificates,cron,openssh-server,unzip,bubblewrap"
+    "ca-certificates,cron,openssh-server,unzip,bubblewrap,nftables"
 )
 _PYTHONS = {"bookworm": "3.11", "trixie": "3.13"}
 _SUITE = os.environ.get("LAB_SUITE") or "bookworm"
@@ -120,6 +121,8 @@ class Hosts:
         names: names of the hosts.
         mounts: maps directories or files on the controller to their read-only mount points on every host.
         options: further options of `podman run`, such as capabilities and devices.
+        internal: whether the network has neither a default route nor NAT. Its hosts then keep their IP and MAC
+            addresses when they restart.
     """
 
     def __init__(
@@ -128,14 +131,17 @@ class Hosts:
         names: Sequence[str],
         mounts: Mapping[Path, str] | None = None,
         options: Sequence[str] = (),
+        *,
+        internal: bool = False,
     ) -> None:
         self.directory = directory
         self.key_file = directory / "ssh_key"
-        self.gateway = ""
+        self.gateway = self.subnet = self.bridge = ""
         self.hosts: list[Host] = []
         self._names = names
         self._mounts = dict(mounts or {})
         self._options = options
+        self._internal = internal
         self._run = f"custodes-{secrets.token_hex(3)}"
         self._owner = f"{os.getpid()}.{_started(os.getpid())}"
 
@@ -161,14 +167,14 @@ class Hosts:
         if not self.key_file.exists():
             _run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", self._run, "-f", str(self.key_file))
         self._mounts[self.key_file.with_suffix(".pub")] = "/etc/ssh/lab_keys"
-        podman("network", "create", "--label", f"{_LABEL}={self._owner}", self._run)
+        podman("network", "create", f"--internal={self._internal}", "--label", f"{_LABEL}={self._owner}", self._run)
         (network,) = json.loads(podman("network", "inspect", self._run))
-        self.gateway = network["subnets"][0]["gateway"]
+        self.gateway, self.subnet = network["subnets"][0]["gateway"], network["subnets"][0]["subnet"]
+        self.bridge = network["network_interface"]
         for name in self._names:
-            self.hosts.append(self._create(name, image))
+            self.hosts.append(self._create(name, image, self._options))
         for host in self.hosts:
-            wait_for(f"systemd has started {host.name}", partial(_finish_boot, host), 180)
-            wait_for(f"{host.name} answers ssh", partial(_answers, host.address, 22))
+            wait_booted(host)
 
     def stop(self) -> None:
         """Remove the hosts and their network."""
@@ -186,6 +192,16 @@ class Hosts:
         """Run a program on a host as root, without ssh, and return its output. Raises LabError."""
         return podman("exec", self.host(name).container, *command)
 
+    def add(self, name: str, options: Sequence[str]) -> Host:
+        """Start a further host with its own options of `podman run`. Raises LabError."""
+        self.hosts.append(host := self._create(name, host_image(), options))
+        wait_booted(host)
+        return host
+
+    def connect(self, container: str, address: str) -> None:
+        """Give a container of another network an address in this one."""
+        podman("network", "connect", f"--ip={address}", self._run, container)
+
     def connection(self, host: Host) -> dict[str, Any]:
         """Return the variables of this host for an Ansible inventory."""
         return {
@@ -198,7 +214,7 @@ class Hosts:
             "ansible_python_interpreter": "/usr/bin/python3",
         }
 
-    def _create(self, name: str, image: str) -> Host:
+    def _create(self, name: str, image: str, options: Sequence[str]) -> Host:
         volumes = [f"--volume={source}:{target}:ro" for source, target in self._mounts.items()]
         # Without SYS_ADMIN, systemd starts units without their sandbox.
         # Without SYS_PTRACE, root cannot see the programs of other processes, unlike on a real host.
@@ -206,12 +222,15 @@ class Hosts:
         # AppArmor's profile for containers denies all mounts, and SELinux denies the read-only volumes.
         rights += ["--security-opt=apparmor=unconfined", "--security-opt=label=disable"]
         network = ["--network", self._run, "--network-alias", name, "--hostname", name]
+        if self._internal:
+            address = str(ipaddress.ip_network(self.subnet)[11 + len(self.hosts)])
+            network += [f"--ip={address}", f"--mac-address={mac_address(address)}"]
         # Without systemd, podman puts all containers into one cgroup. Together, they then get as little CPU time as one
         # session of the other tests, and a scan of 0.3 s takes 10 s.
         cgroup = [] if Path("/run/systemd/system").exists() else ["--cgroup-parent=/"]
         container = podman(
             *("run", "--detach", "--name", f"{self._run}-{name}", "--label", f"{_LABEL}={self._owner}"),
-            *(*network, *cgroup, *rights, *self._options, *volumes, image),
+            *(*network, *cgroup, *rights, *options, *volumes, image),
         ).strip()
         (container_info,) = json.loads(podman("inspect", container))
         return Host(name, container, container_info["NetworkSettings"]["Networks"][self._run]["IPAddress"])
@@ -220,6 +239,22 @@ class Hosts:
 def podman(*arguments: str) -> str:
     """Run podman as root and return its output. Raises LabError with its error message."""
     return _run("podman", *arguments, root=True)
+
+
+def as_root(*command: str) -> str:
+    """Run a program of the controller as root and return its output. Raises LabError."""
+    return _run(*command, root=True)
+
+
+def mac_address(address: str) -> str:
+    """Return the MAC address of the host with this address in an internal network."""
+    return f"02:00:{ipaddress.ip_address(address).packed.hex(':')}"
+
+
+def wait_booted(host: Host) -> None:
+    """Wait for systemd and ssh on a host that has just started. Raises LabError."""
+    wait_for(f"systemd has started {host.name}", partial(_finish_boot, host), 180)
+    wait_for(f"{host.name} answers ssh", partial(_answers, host.address, 22))
 
 
 def wheels() -> Path:

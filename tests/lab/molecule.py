@@ -44,7 +44,7 @@ _ROOT = Path(__file__).resolve().parents[2]
 _BUILD = _ROOT / "build"
 _PROGRAM = "/srv/vault"
 """Path of the lab's Vault program on the hosts."""
-_LAUNCHER = "/srv/vault-launcher"
+LAUNCHER = "/srv/vault-launcher"
 """Path of a script that runs that program. Only the last node installs the program itself, which is slow to hash."""
 _STORE_DATA, _STORE_PORT = Path("/var/lib/log-store"), 3100
 """Data directory and port of a log store on its host."""
@@ -77,12 +77,12 @@ def _agent_mounts(directory: Path) -> Mapping[Path, str]:
     return {agent_venv(): "/srv/venv.tar", wheels(): "/srv/wheels", config: "/etc/pip.conf"}
 
 
-def _vault_mounts(directory: Path) -> Mapping[Path, str]:
+def vault_mounts(directory: Path) -> Mapping[Path, str]:
     """Mount Vault and the agent's packages."""
     launcher = directory / "vault-launcher"
     # With one thread and fewer garbage collections, Vault uses less CPU time.
     launcher.write_text(f'#!/bin/sh\nexport GOMAXPROCS=1 GOGC=300\nexec {_PROGRAM} "$@"\n')
-    return {vault_binary(): _PROGRAM, launcher: _LAUNCHER, **_agent_mounts(directory)}
+    return {vault_binary(): _PROGRAM, launcher: LAUNCHER, **_agent_mounts(directory)}
 
 
 def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
@@ -106,7 +106,7 @@ def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
         nodes[host.name] = {
             **hosts.connection(host),
             "vault_api_addr": f"https://{host.address}:8200",
-            "lab_vault_program": _PROGRAM if is_private or host == hosts.hosts[-1] else _LAUNCHER,
+            "lab_vault_program": _PROGRAM if is_private or host == hosts.hosts[-1] else LAUNCHER,
             "lab_cert_file": str(cert_file),
             "lab_key_file": str(key_file),
         }
@@ -232,7 +232,7 @@ def _no_fluent_bit() -> str:
 
 
 SCENARIOS = {
-    "default": Scenario(("vault-1", "vault-2", "vault-3"), _vault_mounts, vault_inventory, missing_vault),
+    "default": Scenario(("vault-1", "vault-2", "vault-3"), vault_mounts, vault_inventory, missing_vault),
     "protect": Scenario(
         (*estate.NODES, estate.TESTER) if _IS_LONG else estate.NODES,
         lambda directory: {vault_binary(): estate.MOUNTED_PROGRAM, **_agent_mounts(directory)},

@@ -82,6 +82,11 @@ class Run:
         """The output so far."""
         return self.log_file.read_text(errors="replace")
 
+    @property
+    def has_ended(self) -> bool:
+        """Whether ansible-playbook has ended."""
+        return self._process.poll() is not None
+
     def wait_for_task(self, name: str, timeout: float = 300.0) -> None:
         """Wait until the task with this name begins. Raises LabError if the run ends first."""
 
