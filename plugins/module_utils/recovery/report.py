@@ -129,7 +129,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
 
 def get_kind(record: RecoveryRecord) -> str:
     """Return the name of the procedure for a title."""
-    to = record.get("failover", {}).get("to")
+    to = record.get("failover", {}).get("to", "")
     return {"a": "failback to site A", "b": "failover to site B"}.get(to, "recovery")
 
 

@@ -44,7 +44,8 @@ def find_next_change(state: Autopilot, wanted: Collection[str]) -> tuple[str, li
 
 def move_votes(find_leader: Callable[[], VaultClient], wanted: Collection[str], timeout: float) -> Autopilot:
     """Change the cluster until exactly the wanted nodes vote, and return its state. Raises VaultError."""
-    deadline, sent = time.monotonic() + timeout, {}
+    deadline = time.monotonic() + timeout
+    sent: dict[tuple[str, str], float] = {}
     problem = "the autopilot state cannot be read"
     while time.monotonic() < deadline:
         try:

@@ -50,7 +50,7 @@ class SiteNode:
     def __init__(self, options: Mapping[str, Any], run: Run, writes: bool) -> None:
         self.options, self.run, self.writes = options, run, writes
         self.result: dict[str, Any] = {}
-        known: SiteRecord = {**(read_site() or {}), **options["record"]}  # type: ignore[typeddict-item]
+        known: SiteRecord = {**(read_site() or {}), **options["record"]}
         names = [
             known.get("service"),
             options["service"],
@@ -143,7 +143,7 @@ class SiteNode:
     def record(self) -> bool:
         """Update the record of the active site."""
         own: SiteRecord = {"service": self.service, "data_path": str(self.data_path)} if self.service else {}
-        return write_site({**own, **self.options["record"]}, writes=self.writes)  # type: ignore[typeddict-item]
+        return write_site({**own, **self.options["record"]}, writes=self.writes)
 
     def stop(self) -> bool:
         """Stop the server, and keep it from starting, also by a reboot or by configuration management."""

@@ -318,7 +318,8 @@ def note_last_snapshot(context: Context) -> None:
     }
     manifest = cast("Manifest", {**(trial.get("manifest") or {}), **content, "name": LAST_SNAPSHOT})
     write_json(manifest_path(path), manifest)
-    context.state["chosen"] = context.clean({**trial, **last, "name": LAST_SNAPSHOT, "manifest": manifest})
+    chosen = trial | last | {"name": LAST_SNAPSHOT, "manifest": manifest}
+    context.state["chosen"] = context.clean(chosen)
     save_facts(context, {"stopping": True})
     for file in (Path(trial["path"]), manifest_path(Path(trial["path"]))):
         remove_file(file)
