@@ -4,7 +4,8 @@
 #   export VAULT_ADDR=https://vault.example.com:8200
 #   ansible-playbook custodes.security_dr.assess_vault -e vault_store=s3://BUCKET/prod
 #
-# A token and a store are optional. See docs/reference/assessment.md.
+# A token and a store are optional. With an inventory that has the group vault_site_b, it also assesses the second site.
+# See docs/reference/assessment.md.
 #
 # vault_store  Snapshot store, or a list of stores. The snapshots may be from other tools.
 # vault_escrow_stores  Stores with escrow snapshots, if these are not in the folder `escrow` of vault_store.
@@ -23,6 +24,12 @@
       tags: always
       vars:
         __check_limit_any_host_in: [localhost]
+
+    - name: Find the active site
+      ansible.builtin.import_tasks: tasks/active_site.yml
+
+    - name: Inspect a stopped standby site
+      ansible.builtin.import_tasks: tasks/inspect_standby.yml
 
 - name: Assess the Vault cluster
   hosts: localhost

@@ -5,11 +5,13 @@
 #
 # It needs the inventory group `vault`, and VAULT_ADDR, VAULT_CACERT and an administrator's token, as the command `vault` does.
 # It asks for everything else before its first change. With --check, it shows the plan. See docs/guides/backups.md.
+# With the group `vault_site_b`, it talks to the active site, and installs the agent on both. Run deploy_vault for site B first.
 #
 # vault_store  Store for the snapshots: a URL, a dictionary, or a directory on the nodes. Default: the store of the last run.
 # vault_rpo  Age of the newest snapshot that you accept. Default: 30m.
 # vault_protect_prove_again  With a Shamir seal, restore a new snapshot although an earlier one is proven. Default: false.
 # vault_kit_directory  Directory on the controller for the recovery kit. Default: vault-kit.
+# vault_failover_command  With a second site, the command of fail_over_vault, for the kit. Default: that of the last run.
 # vault_protect_vault  Connection and login options of the Vault modules. Default: the environment and ~/.vault-token.
 # vault_recovery_kubernetes  StatefulSet, if Vault runs in Kubernetes. The playbook then writes a CronJob, and needs no inventory.
 # vault_kit_password, vault_store_credentials, vault_protect_key_shares  Answers to the questions, for a run without a terminal.
@@ -26,17 +28,27 @@
       tags: always
       vars:
         __check_limit_any_host_in: [localhost]
-        __check_limit_all_hosts_in: "{{ ['vault', 'vault_restore_test'] | select('in', groups) | list }}"
+        __check_limit_all_hosts_in: "{{ ['vault', 'vault_site_b', 'vault_restore_test'] | select('in', groups) | list }}"
+
+    - name: Find the active site
+      ansible.builtin.import_tasks: tasks/active_site.yml
+      vars:
+        __active_site_strict: true
 
 - name: Protect Vault
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ ['localhost', hostvars['localhost'].vault_snapshot_hosts | default([]), ['vault', 'vault_restore_test'] | select('in', groups)] | flatten }}"
+  hosts: >-
+    {{ ['localhost', hostvars['localhost'].vault_snapshot_hosts | default([]), ['vault', 'vault_site_b', 'vault_restore_test'] | select('in', groups)]
+    | flatten }}
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
   vars:
-    __vault_protect_nodes: "{{ [] if hostvars['localhost'].vault_recovery_kubernetes | default({}) else groups['vault'] | default([]) }}"
-    __vault_protect_pattern: "{{ [hostvars['localhost'].vault_snapshot_hosts | default('vault')] | flatten | join(',') }}"
+    __vault_protect_sites: "{{ hostvars['localhost'].__vault_sites | default({}) }}"
+    __vault_protect_groups: "{{ ['vault', 'vault_site_b'] | select('in', groups) | list }}"
+    __vault_protect_nodes: >-
+      {{ [] if hostvars['localhost'].vault_recovery_kubernetes | default({}) else __vault_protect_groups | map('extract', groups) | flatten }}
+    __vault_protect_pattern: "{{ [hostvars['localhost'].vault_snapshot_hosts | default(__vault_protect_groups)] | flatten | join(',') }}"
     __vault_protect_hosts:
       nodes: "{{ __vault_protect_nodes }}"
       agents: "{{ q('ansible.builtin.inventory_hostnames', __vault_protect_pattern) if __vault_protect_nodes and __vault_protect_pattern else [] }}"
@@ -50,7 +62,7 @@
   tasks:
     - name: Inspect the hosts
       become: true
-      when: inventory_hostname in __vault_protect_hosts.values() | flatten
+      when: inventory_hostname in __vault_protect_hosts.values() | flatten | difference(__vault_protect_sites.record.outdated | default([]))
       block:
         # Unlike the next task, this one shows why SSH or sudo fails.
         - name: Connect as root, and gather the facts that the roles need
@@ -74,7 +86,7 @@
         - name: Check everything, ask the questions, and create the canary and the logins
           custodes.security_dr.vault_protection:
             step: prepare
-            options: "{{ __vault_protect_hosts | combine({'facts': '__vault_protect_inspection', 'extra': __vault_protect_extra}) }}"
+            options: "{{ __vault_protect_hosts | combine({'facts': '__vault_protect_inspection', 'extra': __vault_protect_extra, 'sites': __vault_protect_sites}) }}"
           vars:
             # Only -e overrides these variables of the task.
             vault_snapshot_destinations: null
@@ -102,6 +114,13 @@
         "{{ item.key }}": "{{ item.value }}"
       loop: "{{ __vault_protect_jobs | map(attribute='variables') | combine | dict2items }}"
       no_log: true
+
+    - name: Write the site record of a host that deploy_vault has not deployed
+      custodes.security_dr.vault_site_node:
+        actions: [record]
+        record: "{{ __vault_protect_plan.site_records[inventory_hostname] }}"
+      become: true
+      when: inventory_hostname in __vault_protect_plan.site_records
 
     - name: Install the CA certificates
       become: true
@@ -153,6 +172,9 @@
         - name: Keep the error until the kit is written
           ansible.builtin.set_fact:
             __vault_protect_test_error: "The restore test on {{ inventory_hostname }} failed: {{ ansible_failed_result.msg | default('see above') }}"
+
+    - name: Inspect a stopped standby site
+      ansible.builtin.import_tasks: tasks/inspect_standby.yml
 
 - name: Prove the snapshot, and write the recovery kit
   hosts: localhost

@@ -30,6 +30,10 @@
       vars:
         __check_limit_any_host_in: ["{{ vault_secrets_host | default('localhost') }}"]
 
+    - name: Find the active site, for the address in a recovery kit
+      ansible.builtin.import_tasks: tasks/active_site.yml
+      when: vault_kit_url is defined
+
 - name: Restore single objects from a snapshot
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: "{{ vault_secrets_host | default(hostvars['localhost'].vault_secrets_host) | default('localhost') }}"

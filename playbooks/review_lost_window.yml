@@ -8,7 +8,8 @@
 # vault_lost_window_sources  Files and backends with the audit log, such as [{name: nodes, type: audit_file, url: /root/audit-logs}].
 # vault_lost_window_vault  Connection and login options for the restored cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
 # vault_ask_token  Set to true to prompt for a token before a repair, as a recovery kit does.
-# vault_lost_window_recovery  Record of the recovery, or its directory. Defaults to vault_recovery_directory, or to ./vault-recovery.
+# vault_lost_window_recovery  Record of the recovery, or its directory. Default: the newest restore in ./vault-recovery and ./vault-failover,
+#   or in vault_recovery_directory and vault_failover_directory.
 # vault_lost_window_start, vault_lost_window_end  Times of the snapshot and of the recovery. With both, the playbook needs no record.
 # vault_lost_window_until  Repeat only the withdrawals before this time, because later ones may be an intruder's. Set "end" if there was no intruder.
 # vault_lost_window_exclude_actors  Do not repeat the withdrawals of these display names, entity IDs, roles, addresses or networks.
@@ -27,6 +28,10 @@
       vars:
         __check_limit_any_host_in: [localhost]
 
+    - name: Find the active site, for the address in a recovery kit
+      ansible.builtin.import_tasks: tasks/active_site.yml
+      when: vault_kit_url is defined
+
 - name: Review the lost window
   hosts: localhost
   strategy: ansible.builtin.linear
@@ -36,6 +41,7 @@
     __vault_lost_window_options: "{{ vault_lost_window_options | default({}) }}"
     __vault_lost_window_recovery: >-
       {{ vault_lost_window_recovery | default(vault_recovery_directory) | default('vault-recovery') | custodes.security_dr.controller_path }}
+    __vault_lost_window_failover: "{{ vault_failover_directory | default('vault-failover') | custodes.security_dr.controller_path }}"
     __vault_lost_window_has_times: >-
       {{ vault_lost_window_start is defined and vault_lost_window_end is defined and vault_lost_window_recovery is not defined }}
     __vault_lost_window_confirmation: "{{ vault_lost_window_confirm | default(__vault_lost_window_prompt.user_input) | default('') | string }}"
@@ -65,6 +71,7 @@
       custodes.security_dr.vault_lost_window_review:
         sources: "{{ vault_lost_window_sources | default([]) | custodes.security_dr.controller_connection(environment=false) }}"
         recovery: "{{ omit if __vault_lost_window_has_times else __vault_lost_window_recovery }}"
+        failover: "{{ omit if __vault_lost_window_has_times or vault_lost_window_recovery is defined else __vault_lost_window_failover }}"
         start: "{{ vault_lost_window_start | default(omit) }}"
         end: "{{ vault_lost_window_end | default(omit) }}"
         until: "{{ vault_lost_window_until | default(omit) }}"

@@ -6,11 +6,19 @@
 # __assess_rpo  Maximum age of the newest snapshot. Empty means 26 hours.
 # __assess_directory  Directory for the page and the JSON.
 # __assess_fail_on  never, fails or unknown.
+#
+# For a second site, run active_site.yml and inspect_standby.yml first.
 - name: Read the cluster and its stores
   custodes.security_dr.vault_assessment_info:
     stores: "{{ __assess_stores | default(omit, true) }}"
     rpo: "{{ __assess_rpo | string | default(omit, true) }}"
     inventory: "{{ ansible_inventory_sources | select('exists') | list }}"
+    sites: "{{ __vault_sites | combine(__assess_by_host) if __vault_sites is defined else omit }}"
+  vars:
+    __assess_hosts: "{{ __vault_sites.hosts + __vault_sites.standby_hosts }}"
+    __assess_by_host:
+      addresses: "{{ dict(__assess_hosts | zip(__assess_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default=''))) }}"
+      inspections: "{{ dict(__assess_hosts | zip(__assess_hosts | map('extract', hostvars) | map(attribute='__assess_inspection', default={}))) }}"
   module_defaults:
     group/custodes.security_dr.vault: "{{ __assess_vault | custodes.security_dr.controller_connection }}"
   register: __assess_result

@@ -18,7 +18,7 @@ from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.secret_prompt import FinalLineBreak
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
@@ -34,6 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, plan, proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.history import History
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
@@ -106,21 +107,34 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         }
 
     def _read_site(self, options: Mapping[str, Any], settings: dict[str, Any]) -> plan.Site:
-        hosts = {}
+        hosts, sites = {}, options.get("sites")
+        outdated = sites["record"]["outdated"] if sites else ()
         for name in {name for group in ("nodes", "agents", "testers") for name in options[group]}:
+            if name in outdated:
+                hosts[name] = Host(name, self._read(name, ("vault_api_addr",)), {"server": {}})
+                continue
             result = _to_plain(self._variables["hostvars"][name][options["facts"]])
             if "host" not in result:
                 raise ProtectionError(f"Cannot inspect {name}: {result.get('msg')}")
             hosts[name] = Host(name, self._read(name, agents.VARIABLES), result["host"])
-        nodes, agent_hosts, testers = ([hosts[name] for name in options[key]] for key in ("nodes", "agents", "testers"))
+        nodes, agent_hosts, testers = (
+            [hosts[name] for name in options[key] if name not in outdated] for key in ("nodes", "agents", "testers")
+        )
         path = Path(controller_path(settings.get("vault_kit_directory") or "vault-kit"))
+        second = None
+        if sites and options["nodes"]:
+            second = SecondSite(sites, {name: hosts[name] for name in options["nodes"]}, read_kit_hosts(path))
+            second.check()
+            nodes = second.running
 
         def open_kit(password: str | None, cluster_id: str) -> Mapping[str, Any]:
             return read_kit(path, None if password is None else VaultCipher(self._templar, password), cluster_id)
 
         admin, extra, check_mode = _read_admin(settings, nodes), options["extra"], self._task.check_mode
+        if second:
+            admin["url"] = second.choose_url(admin["url"])
         say = Display().display
-        return plan.Site(settings, admin, _ask, say, open_kit, nodes, agent_hosts, testers, extra, check_mode)
+        return plan.Site(settings, admin, _ask, say, open_kit, nodes, agent_hosts, testers, extra, check_mode, second)
 
     def read_history(self, directory: str) -> History | None:
         """See `proof.Node`."""

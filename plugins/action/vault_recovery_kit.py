@@ -20,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.ki
     HOST_VARIABLES,
     Request,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 
 SPEC: dict[str, dict[str, Any]] = {
     "path": {"type": "str", "required": True},
@@ -80,7 +81,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         super().run(tmp, task_vars)
         args = self.validate_argument_spec(argument_spec=SPEC)[1]
         path, password = Path(controller_path(args.pop("path") or ".")), args.pop("password")
-        request = Request(**{**args, "hosts": read_hosts(task_vars or {}, args["hosts"])})
+        variables = task_vars or {}
+        site_b = list(variables["groups"].get(GROUPS["b"], ()))
+        request = Request(**{**args, "hosts": read_hosts(variables, args["hosts"]), "site_b": site_b})
         try:
             cipher = VaultCipher(self._templar, password)
             return write_kit(path, request, cipher, ROOT, check_mode=self._task.check_mode)
@@ -89,10 +92,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
 
 def read_hosts(variables: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
-    """Return the variables of each host in the group ``vault``. The inventory overrides those in `found`."""
+    """Return the variables of each host of both sites. The inventory overrides those in `found`."""
     common = {name: value for name, argument in _ARGUMENTS.items() if (value := context.CLIARGS.get(argument))}
     hosts = {}
-    for name in variables["groups"].get("vault", ()):
+    for name in (name for group in GROUPS.values() for name in variables["groups"].get(group, ())):
         host = variables["hostvars"][name]
         hosts[name] = {**common, **found.get(name, {}), **{key: host[key] for key in HOST_VARIABLES if key in host}}
     return hosts

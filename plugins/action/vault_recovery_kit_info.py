@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit 
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit import open_kit, resolve_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import VARIABLES
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import INVENTORY, VARIABLES
 
 SPEC: dict[str, dict[str, Any]] = {
     "path": {"type": "str", "required": True},
@@ -47,6 +48,14 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             }
         except CustodesError as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
+
+
+def read_kit_hosts(path: Path) -> dict[str, dict[str, Any]]:
+    """Return the variables of each host in the kit, or nothing if its inventory is missing or has another form."""
+    with suppress(OSError, yaml.YAMLError, AttributeError, KeyError, TypeError, ValueError):
+        groups = yaml.load((path / INVENTORY).read_bytes(), _Loader)  # noqa: S506 - a SafeLoader
+        return {str(name): dict(host) for group in groups.values() for name, host in group["hosts"].items()}
+    return {}
 
 
 def read_kit(path: Path, cipher: VaultCipher | None, cluster_id: str | None = None) -> dict[str, Any]:

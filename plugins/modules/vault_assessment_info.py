@@ -35,6 +35,12 @@ options:
     type: list
     elements: str
     default: []
+  sites:
+    description:
+      - With a second site, the result of M(custodes.security_dr.vault_active_site), and two more dictionaries by host.
+        C(addresses) has the API addresses, and C(inspections) the results of
+        M(custodes.security_dr.vault_protection_host_info) on a stopped site.
+    type: dict
 """
 
 EXAMPLES = r"""
@@ -73,6 +79,7 @@ def main() -> None:
             "stores": {**STORES_SPEC["stores"], "required": False},
             "rpo": {"type": SECONDS},
             "inventory": {"type": "list", "elements": "str", "default": []},
+            "sites": {"type": "dict"},
         }
     )
 
@@ -83,7 +90,7 @@ def main() -> None:
         stores, rpo, inventory = options["stores"] or [], options["rpo"], options["inventory"]
         return {
             "changed": False,
-            "assessment": assess(module.connection(), options, os.environ, stores, rpo, inventory),
+            "assessment": assess(module.connection(), options, os.environ, stores, rpo, inventory, options["sites"]),
         }
 
     module.run(action)

@@ -86,6 +86,12 @@ options:
     description:
       - Record of the recovery, or its directory. In a directory, the module uses the newest completed restore.
     type: path
+  failover:
+    description:
+      - Directory with the records of failovers. The module uses the newest restore from here and from O(recovery).
+      - A planned failover, and a failover to non-voters, have no lost window.
+    type: path
+    version_added: 1.1.0
   start:
     description:
       - Time of the snapshot, such as V(2026-11-24T02:00:00Z). Defaults to the time in O(recovery).
@@ -198,6 +204,7 @@ def main() -> None:
             **JOB_SPEC,
             "sources": {"type": "list", "elements": "dict", "default": [], "options": _SOURCE},
             "recovery": {"type": "path"},
+            "failover": {"type": "path"},
             "start": {"type": "str"},
             "end": {"type": "str"},
             "overlap": {"type": SECONDS, "default": 300.0},

@@ -13,6 +13,7 @@ version_added: 1.1.0
 description:
   - The kit has the hosts of the inventory group C(vault), an C(ansible.cfg), the CA certificates, the encrypted
     variables, a copy of this collection, a playbook for each kind of recovery, and a page of instructions.
+  - If the group C(vault_site_b) has hosts, the kit also has them, and the playbooks of the failover and the failback.
   - Of the hosts' variables, the kit takes only addresses, connection settings without passwords, and the commands and
     paths that a recovery uses.
   - An update keeps all other files in the directory. If you have edited a file of the kit, the update keeps your

@@ -25,12 +25,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection im
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import inspect_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.names import CANARY, MARK
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host, find_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import check_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle, auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
 from lab.cloud import SeaweedFS
 from lab.debian import install_programs
 from lab.pki import write_private
@@ -61,7 +63,7 @@ class User:
         self.url = f"s3://{self.bucket}/prod?endpoint_url={moto.endpoint}"
         self.host = inspect(cluster.nodes[0])
 
-    def prepare(self, answers=(), token=None, check_mode=False, testers=(), **settings):
+    def prepare(self, answers=(), token=None, check_mode=False, testers=(), second=None, **settings):
         answers, self.questions = iter(answers), []
         site = plan.Site(
             {"vault_store": self.url, **settings},
@@ -70,9 +72,10 @@ class User:
             self.said.append,
             lambda password, _cluster: {"exists": bool(self.kit), "variables": self.kit if password else {}},
             [self.host],
-            [self.host],
+            list(second.hosts.values()) if second else [self.host],
             testers,
             check_mode=check_mode,
+            second=second,
         )
         result = plan.Preparation(site, connect(self.cluster, token or self.root.token)).run()
         self.kit = self.kit if check_mode else result["kit"]["variables"]
@@ -195,6 +198,41 @@ def test_each_login_does_its_job_and_nothing_else(user, tmp_path):
                 client.request(method, path, json={"data": {"a": "b"}} if method == "POST" else None)
     with pytest.raises(VaultPermissionError):
         recovery.request("GET", "sys/storage/raft/snapshot")
+
+
+def test_a_stopped_second_site_gets_the_agent_and_the_kit_gets_the_failover(user):
+    """The host of site B is simulated."""
+    standby = Host("b", {"vault_api_addr": "https://b.example.com:8200"}, {**user.host.facts, "server": {}})
+    record, name = {**INITIAL, "follows": False}, user.host.name
+    sites = {"active": "a", "hosts": [name], "standby_hosts": ["b"], "record": record}
+    sites["records"] = {name: None, "b": {**record, "service": "own"}}
+    second = SecondSite(sites, {name: user.host, "b": standby}, {})
+    result = user.protect(second=second, vault_failover_command="move-dns")
+    first, other = (result["agents"][host]["variables"] for host in (name, "b"))
+    assert {key for key in first if first[key] != other[key]} == {"vault_api_addr", "vault_snapshot_vault"}
+    assert (
+        other["vault_snapshot_vault"]["url"]
+        == result["kit"]["hosts"]["b"]["vault_api_addr"]
+        == standby.configured_address
+    )
+    assert result["kit"]["hosts"]["b"]["vault_recovery_service"] == "own"
+    assert list(result["site_records"]) == [name]
+    assert user.protect(second=second)["kit"]["variables"]["vault_failover_command"] == "move-dns"
+    local = user.protect(second=second, vault_store="/mnt/backups")["agents"]
+    assert [local[host]["variables"]["vault_snapshot_verify"] for host in (name, "b")] == [True, False]
+
+    def list_granted():
+        paths = [f"sys/{path}" for path in ("step-down", "storage/raft/demote", "storage/raft/snapshot")]
+        request = {"token": user.log_in(user.kit["vault_recovery_auth"]).token, "paths": paths}
+        granted = user.root.request("POST", "sys/capabilities", json=request)["data"]
+        return [granted[path] for path in paths]
+
+    assert list_granted() == [["deny"], ["deny"], ["read"]]
+    for change in access.plan_objects(user.root, "auth/custodes/role/recovery", follows=True):
+        access.apply(user.root, change)
+    assert list_granted() == [["sudo", "update"], ["update"], ["deny"]]
+    assert "vault_failover_command" not in user.protect()["kit"]["variables"]
+    assert list_granted() == [["deny"]] * 3
 
 
 def test_a_new_kit_leaves_the_login_of_the_old_kit_valid(user):

@@ -44,15 +44,15 @@ JOB_SPEC: dict[str, dict[str, Any]] = {
     "max_requests_per_second": {"type": "float", "default": 500.0},
 }
 
-_RECOVERY = {"started_at": str, "cluster_id": str, "snapshot": {"taken_at": str, "manifest": dict}}
+_RECOVERY = {"started_at": str, "cluster_id": str, "snapshot": {"taken_at": str, "manifest": dict}, "failover": dict}
 
 
-def _read_recovery(path: Optional[str]) -> dict[str, Any]:
-    """Return the record in a file, or the record of the newest completed restore in a directory."""
-    if not path:
+def _read_recovery(*places: Optional[str]) -> dict[str, Any]:
+    """Return the newest record of a completed restore that lost writes, among these files and directories."""
+    if not (paths := [Path(place) for place in places if place]):
         return {}
-    is_directory = os.path.isdir(path)
-    for file in sorted(Path(path).glob("recovery-*.json"), reverse=True) if is_directory else [Path(path)]:
+    files = [file for path in paths for file in (path.glob("recovery-*.json") if os.path.isdir(path) else [path])]
+    for file in sorted(files, key=lambda file: file.name, reverse=True):
         try:
             check_types(record := read_record(file), _RECOVERY)
         except NewerFormatError:
@@ -60,12 +60,17 @@ def _read_recovery(path: Optional[str]) -> dict[str, Any]:
             raise
         except (FileNotFoundError, FileError, DataError):
             continue
+        failover: Any = dict(record).get("failover") or {}
+        # A planned failover loses nothing, and non-voters take over without a snapshot.
+        if failover.get("planned") or failover.get("follows"):
+            continue
         if record["restore"] == "done" or record.get("status") == "recovered":
             return {**record, "file": str(file)}
     raise AuditError(
-        f"Cannot review the lost window: {path} has no record of a recovery that restored a snapshot. Nothing was "
-        "changed. Run this in the directory in which you ran the recovery, or set vault_lost_window_recovery to a file "
-        "recovery-TIME.json. Without a record, set vault_lost_window_start and vault_lost_window_end."
+        "Cannot review the lost window: there is no record of a recovery or an unplanned failover that restored a "
+        f"snapshot in {' or '.join(map(str, paths))}. Nothing was changed. Run this in the directory in which you ran "
+        "that playbook, or set vault_lost_window_recovery to a file recovery-TIME.json. Without a record, set "
+        "vault_lost_window_start and vault_lost_window_end."
     )
 
 
@@ -94,7 +99,7 @@ def _build_window(options: Mapping[str, Any], recovery: Mapping[str, Any]) -> Wi
 def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
     """Write RECORD and CHANGES, and return the result of vault_lost_window_review. Raises CustodesError."""
     directory, sources = Path(options["directory"]), build_sources(options["sources"])
-    recovery = _read_recovery(options["recovery"])
+    recovery = _read_recovery(options["recovery"], options.get("failover"))
     window = _build_window(options, recovery)
     until = window.end if options["until"] == "end" else options["until"] and _parse_option("until", options["until"])
     if any(text.startswith(("[", "{")) for text in options["exclude_actors"]):

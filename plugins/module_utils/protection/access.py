@@ -53,6 +53,11 @@ _VERIFY: Rules = {
     # These lookups are POST requests, but they change nothing.
     **dict.fromkeys(("sys/audit-hash/*", "sys/leases/lookup", "auth/token/lookup-accessor"), "update"),
 }
+_FAIL_OVER_TO_FOLLOWERS: Rules = {
+    **dict.fromkeys(("sys/capabilities-self", "sys/storage/raft/promote", "sys/storage/raft/demote"), "update"),
+    "sys/step-down": "update sudo",
+}
+_FAIL_OVER_TO_STOPPED: Rules = {"sys/capabilities-self": "update", "sys/storage/raft/snapshot": "read"}
 _REVIEW: dict[str, Rules] = {
     "kv2": {"metadata/*": "read"},
     "transit": {"keys/+": "read"},
@@ -93,8 +98,11 @@ def format_rules(rules: Rules) -> str:
     )
 
 
-def plan_objects(client: VaultClient, recovery_role: str) -> list[Change]:
+def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[bool] = None) -> list[Change]:
     """Return the requests that create, adopt or update the objects. `recovery_role` is that of the manifests.
+
+    Args:
+        follows: whether the second site runs as non-voters, or None without a second site.
 
     Raises:
         ProtectionError: an object has one of the names, but is neither marked nor identical.
@@ -105,9 +113,10 @@ def plan_objects(client: VaultClient, recovery_role: str) -> list[Change]:
     kv, auth = mounts.get(f"{KV_MOUNT}/"), mounts.get(f"auth/{AUTH_MOUNT}/")
     kinds = {path: _get_kind(mount) for path, mount in mounts.items()}
     kinds.update({f"{KV_MOUNT}/": "kv2", f"auth/{AUTH_MOUNT}/": "approle"})
+    failover = {} if follows is None else _FAIL_OVER_TO_FOLLOWERS if follows else _FAIL_OVER_TO_STOPPED
     policies = {
         SNAPSHOT: approle.snapshot_policy(recovery_role),
-        RECOVERY: format_rules({**_SHARED, **_VERIFY, **_for_mounts(kinds, _REVIEW)}),
+        RECOVERY: format_rules({**_SHARED, **_VERIFY, **failover, **_for_mounts(kinds, _REVIEW)}),
         RESTORE_TEST: format_rules({**_SHARED, "sys/quotas/rate-limit/*": "delete", **_for_mounts(kinds, _COUNT)}),
     }
     steps = [*_plan_canary(client, kv), *_plan_policies(client, policies), *_plan_roles(client, auth)]

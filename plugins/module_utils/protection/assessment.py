@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -15,8 +16,9 @@ from ..base.times import format_time, format_utc
 from ..vault.connection import Connection
 from ..vault.products import OPENBAO
 from .assessment_cluster import RECOVERY_ROLE, observe_cluster
-from .assessment_facts import Backups, Certificate, Cluster, Login, Snapshot, Unknown
+from .assessment_facts import Backups, Certificate, Cluster, Follower, Login, Snapshot, Staged, Standby, Unknown
 from .assessment_fixes import LOCK, Fixes
+from .assessment_sites import observe_sites
 from .assessment_stores import KEY_ARN, is_aws, observe_stores
 
 FORMAT = 1
@@ -26,6 +28,8 @@ NONE, SOME, ALL = "none", "some", "all"
 DEFAULT_OBJECTIVE = 26 * 3600
 """Maximum age of a snapshot in seconds, as in the alert for stale snapshots."""
 CLOCK_TOLERANCE = 300
+MAX_ENTRIES_BEHIND, MAX_CONTACT = 1000, 60
+"""A non-voter beyond these limits does not count, even if autopilot's own limits are wider."""
 EXPIRY_WARNING = 30 * 86400
 """A certificate is reported this long before it expires, but only in the last third of its lifetime."""
 
@@ -38,6 +42,7 @@ class Verdict:
         data_at_risk: NONE, SOME, ALL or UNKNOWN. SOME means the writes of the last `seconds_at_risk`.
         fix: the next command, or empty if there is nothing to do.
         permission: the missing permission, if that is the cause of UNKNOWN.
+        entries_at_risk: the number of Raft entries that the most advanced non-voter lacks.
     """
 
     verdict: str
@@ -46,6 +51,7 @@ class Verdict:
     fix: str = ""
     seconds_at_risk: int | None = None
     permission: str = ""
+    entries_at_risk: int | None = None
 
 
 @dataclass(frozen=True)
@@ -65,10 +71,13 @@ def assess(
     stores: Sequence[Mapping[str, Any] | str] = (),
     rpo: float | None = None,
     inventory: Sequence[str] = (),
+    sites: Mapping[str, Any] | None = None,
 ) -> dict[str, Any]:
     """Observe a cluster and its stores, and return the assessment. Raises CustodesError only for invalid options."""
-    cluster = observe_cluster(connection, options, environ)
-    return Assessment(cluster, observe_stores(stores, cluster, time.time()), time.time(), rpo, inventory).to_dict()
+    standby, url = observe_sites(connection, sites) if sites else (None, connection.url)
+    cluster = observe_cluster(replace(connection, url=url), options, environ)
+    backups = observe_stores(stores, cluster, time.time())
+    return Assessment(cluster, backups, time.time(), rpo, inventory, standby).to_dict()
 
 
 def format_age(seconds: float) -> str:
@@ -88,13 +97,14 @@ class Assessment:
     now: float
     rpo: float | None = None
     inventory: Sequence[str] = ()
+    standby: Standby | None = None
 
     def to_dict(self) -> dict[str, Any]:
         """Return the assessment in the format FORMAT."""
         cluster = self.cluster
         disasters = (
             ("node_lost", "A node is lost", self._lose_node()),
-            ("site_lost", "The quorum or the site is lost", self._judge_stores(self._lose_site)),
+            ("site_lost", "The quorum or the site is lost", self._lose_active_site()),
             ("cluster_lost", "The whole cluster is lost", self._judge_stores(self._lose_cluster)),
             ("seal_key_lost", "The seal key is lost", self._lose_seal_key()),
             ("secret_deleted", "A secret is deleted", self._judge_stores(self._delete_secret)),
@@ -173,7 +183,88 @@ class Assessment:
             return Verdict(FAILS, NONE, why, self._fixes.cli("operator raft autopilot state"))
         join = self._fixes.cli(f"operator raft join -address=https://NEW_NODE:8200 {self._fixes.address}")
         why = "The cluster has only one voter." if total == 1 else why
-        return Verdict(FAILS, ALL if total == 1 else NONE, f"{why} Add nodes until there are three.", join)
+        verdict = Verdict(FAILS, ALL if total == 1 else NONE, f"{why} Add nodes until there are three.", join)
+        if total == 1 and (copy := self._judge_standby()) and copy.verdict == SURVIVES:
+            return replace(copy, verdict=FAILS, why=verdict.why, fix=join)
+        return verdict
+
+    def _lose_active_site(self) -> Verdict:
+        """Return the better of a failover and a recovery from a store."""
+        restore, failover = self._judge_stores(self._lose_site), self._judge_standby()
+        if failover is None:
+            return restore
+        if failover.verdict == SURVIVES and (site := self._key_region) in map(self._get_site, self.stores):
+            why = f"{failover.why} But a failover needs the seal key, which is in {site} with the cluster."
+            failover = Verdict(FAILS, ALL, why, self._fixes.escrow(self._key_id))
+        if failover.verdict == SURVIVES:
+            return failover
+        best = min(restore, failover, key=_rank)
+        return replace(best, why=f"{failover.why} Without a failover: {restore.why}")
+
+    def _judge_standby(self) -> Verdict | None:
+        """Return the outcome of a failover, or None if there is no sign of a second site."""
+        standby, voters = self.standby, self.cluster.voters
+        followers = () if isinstance(voters, Unknown) else voters.followers
+        if standby is None:
+            return self._judge_unlocated(followers) if followers and self.cluster.product == OPENBAO else None
+        site = f"Site {standby.site}"
+        if standby.rivals:
+            return Verdict(FAILS, ALL, f"{site} runs on its own, not as a standby.")
+        if standby.is_outdated:
+            why = f"{site} is outdated, and gets no data until you switch back to it."
+            return Verdict(FAILS, ALL, why, self._fixes.switch_to(standby.site))
+        if standby.follows is None:
+            return Verdict(UNKNOWN, UNKNOWN, f"No host shows that site {standby.site} is deployed.")
+        if not standby.follows:
+            verdicts = [self._judge_staged(site, staged) for staged in standby.staged]
+            return min(verdicts, key=_rank)
+        if isinstance(voters, Unknown):
+            return self._unknown(voters, f"The lag of site {standby.site} is not known.")
+        return self._judge_followers(
+            site, [one for one in followers if not {one.id, one.host} & {*standby.active_hosts}]
+        )
+
+    def _judge_unlocated(self, followers: Sequence[Follower]) -> Verdict:
+        verdict = self._judge_followers("A possible second site", followers)
+        why = f"{verdict.why} Only an inventory with the group vault_site_b shows where they are."
+        unknown = replace(verdict, verdict=UNKNOWN, why=why, fix=self._fixes.assess_sites())
+        return unknown if verdict.verdict == SURVIVES else verdict
+
+    def _judge_followers(self, subject: str, followers: Sequence[Follower]) -> Verdict:
+        """A failover keeps the most advanced copy, so that one decides."""
+        fix = self._fixes.cli("operator raft autopilot state")
+        if not followers:
+            return Verdict(FAILS, ALL, f"{subject} has no permanent non-voter in this cluster.", fix)
+        current = [
+            one
+            for one in followers
+            if one.is_healthy and one.entries_behind <= MAX_ENTRIES_BEHIND and one.last_contact <= MAX_CONTACT
+        ]
+        best = min(current or followers, key=lambda one: (one.entries_behind, one.last_contact))
+        seconds = math.ceil(best.last_contact)
+        lag = f"{best.id} is {best.entries_behind} entries behind, and its last contact was {format_age(seconds)} ago."
+        if not current:
+            # The last contact only shows when the node stopped to answer, not how old its data is.
+            return Verdict(FAILS, ALL, f"{subject} is unreachable or far behind: {lag}", fix)
+        why = f"{subject} follows, with {len(current)} of {len(followers)} non-voters up to date: {lag}"
+        return Verdict(SURVIVES, SOME, why, seconds_at_risk=seconds, entries_at_risk=best.entries_behind)
+
+    def _judge_staged(self, site: str, staged: Staged | Unknown) -> Verdict:
+        is_directory = bool(self.stores) and self.stores[0].options["type"] == "filesystem"
+        protect = self._fixes.protect_elsewhere() if is_directory else self._fixes.protect()
+        if isinstance(staged, Unknown):
+            return Verdict(UNKNOWN, UNKNOWN, f"{site} is a stopped standby. {staged.reason}")
+        if not self.cluster.id:
+            return Verdict(UNKNOWN, UNKNOWN, f"{site} is a stopped standby, but the ID of the cluster is not known.")
+        if not staged.name or staged.cluster_id != self.cluster.id:
+            return Verdict(FAILS, ALL, f"{site} has no staged snapshot of this cluster.", protect)
+        age, why = round(self.now - staged.taken_at), f"{site} has staged {staged.name} on {staged.host}"
+        if age < -CLOCK_TOLERANCE:
+            return Verdict(UNKNOWN, UNKNOWN, f"{why}, which has a time in the future.", protect)
+        if age > self._objective:
+            why += f", which is {format_age(age)} old, and the objective is {format_age(self._objective)}."
+            return Verdict(FAILS, SOME, why, protect, age)
+        return Verdict(SURVIVES, SOME, f"{why}, and verified it then.", seconds_at_risk=max(age, 0))
 
     def _judge_stores(self, judge: Callable[[Backups, Verdict], Verdict]) -> Verdict:
         """Return the verdict of the best store. `judge` gets a store that can be restored, and that verdict."""
@@ -348,12 +439,28 @@ class Assessment:
             yield Finding("not_raft", message, self._migration)
         if not isinstance(cluster.voters, Unknown) and len(set(cluster.voters.hosts)) < len(cluster.voters.hosts):
             yield Finding("shared_host", "Several voters have the same host, and would be lost together.")
+        yield from self._check_sites()
         yield from self._check_audit_devices()
         for certificate in cluster.certificates:
             if isinstance(certificate, Unknown):
                 yield Finding("certificate_expires", f"A listener's certificate: {certificate.reason}", checked=False)
             else:
                 yield from self._check_certificate(certificate)
+
+    def _check_sites(self) -> Iterator[Finding]:
+        standby, failover = self.standby, self._judge_standby()
+        if standby is None or failover is None:
+            return
+        if hosts := ", ".join(standby.rivals):
+            active, risk = "A" if standby.site == "B" else "B", "It may accept writes that the other site never gets."
+            if standby.is_recorded:
+                message = f"Site {active} is active, but the old site {standby.site} is running on {hosts}."
+            else:
+                message = f"Site {standby.site} also has a leader, {hosts}, and no site record shows the old site."
+            fix = self._fixes.switch_to(active) if standby.is_recorded else ""
+            yield Finding("old_site_running", f"{message} {risk} Follow the runbook vault-site-lost.md.", fix)
+        elif failover.verdict != SURVIVES:
+            yield Finding("standby_not_ready", failover.why, failover.fix, checked=failover.verdict == FAILS)
 
     def _check_audit_devices(self) -> Iterator[Finding]:
         lacks_device, fixes = self.cluster.lacks_audit_device, self._fixes

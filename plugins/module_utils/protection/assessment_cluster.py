@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from ..backup.dependencies import read_login
+from ..base.durations import parse_duration
 from ..base.errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
 from ..base.untrusted import sanitize
 from ..pki import chain
@@ -23,10 +24,10 @@ from ..pki.endpoints import Endpoint, fetch_peer_chain
 from ..vault import auth
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
-from ..vault.health import NodeHealth, read_health
+from ..vault.health import PERMANENT_NON_VOTERS, NodeHealth, read_health
 from ..vault.survey import Survey
 from . import names
-from .assessment_facts import Certificate, Cluster, Login, Mount, Unknown, Voters
+from .assessment_facts import Certificate, Cluster, Follower, Login, Mount, Unknown, Voters
 
 AUTOPILOT = "sys/storage/raft/autopilot/state"
 RECOVERY_ROLE = names.get_role_path(names.RECOVERY)
@@ -125,12 +126,34 @@ def _read_with_login(
 
 def _read_voters(survey: Survey) -> Voters | Unknown:
     state = survey.read(AUTOPILOT)
-    voters = {name: (state.get("servers") or {}).get(name) or {} for name in sorted(state.get("voters") or ())}
+    servers = state.get("servers") or {}
+    voters = {name: servers.get(name) or {} for name in sorted(state.get("voters") or ())}
     if not voters:
         return Unknown("Autopilot reports no voters.")
+    newest = max(sanitize(voter.get("last_index"), int) for voter in voters.values())
     return Voters(
-        [(voter.get("address") or "").rpartition(":")[0].strip("[]") for voter in voters.values()],
+        list(map(_get_host, voters.values())),
         [name for name, voter in voters.items() if not voter.get("healthy")],
+        [
+            _describe_follower(name, server, newest)
+            for name, server in sorted(servers.items())
+            if name not in voters and server.get("node_type") in PERMANENT_NON_VOTERS
+        ],
+    )
+
+
+def _get_host(server: Mapping[str, Any]) -> str:
+    return str(server.get("address") or "").rpartition(":")[0].strip("[]")
+
+
+def _describe_follower(name: str, server: Mapping[str, Any], newest: int) -> Follower:
+    is_healthy, text = bool(server.get("healthy")), str(server.get("last_contact"))
+    try:
+        contact = 0 if text.endswith(("\N{MICRO SIGN}s", "ns")) else parse_duration(text)
+    except ValueError:
+        is_healthy, contact = False, 0
+    return Follower(
+        name, _get_host(server), is_healthy, max(newest - sanitize(server.get("last_index"), int), 0), contact
     )
 
 

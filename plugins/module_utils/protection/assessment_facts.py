@@ -18,11 +18,53 @@ class Unknown:
     permission: str = ""
 
 
+class Follower(NamedTuple):
+    """A permanent non-voter, as autopilot reports it. `last_contact` is in seconds."""
+
+    id: str
+    host: str
+    is_healthy: bool
+    entries_behind: int
+    last_contact: float
+
+
+class Staged(NamedTuple):
+    """The newest snapshot on a host of a stopped site. `name` is empty if it has none."""
+
+    host: str
+    name: str
+    taken_at: float
+    cluster_id: str
+
+
+@dataclass(frozen=True)
+class Standby:
+    """The site of the inventory that is not active.
+
+    Attributes:
+        site: ``A`` or ``B``.
+        follows: whether it runs as non-voters, or None if no host shows that it is deployed.
+        active_hosts: names and addresses that belong only to the active site.
+        rivals: its hosts that lead this cluster, or that run although they must stay stopped.
+        is_recorded: whether a site record was read. Otherwise, it is only assumed which site is active.
+        is_outdated: whether an unplanned failover has left all of its hosts behind.
+    """
+
+    site: str
+    follows: bool | None
+    active_hosts: Sequence[str] = ()
+    rivals: Sequence[str] = ()
+    is_recorded: bool = True
+    is_outdated: bool = False
+    staged: Sequence[Staged | Unknown] = ()
+
+
 class Voters(NamedTuple):
     """The Raft voters: their hosts, one for each voter, and the IDs of those that are not healthy."""
 
     hosts: Sequence[str]
     unhealthy: Sequence[str] = ()
+    followers: Sequence[Follower] = ()
 
 
 class Mount(NamedTuple):

@@ -82,6 +82,16 @@ class Fixes:
         """Return the assessment with a store."""
         return _playbooks("assess_vault", vault_store=format_store({**(self.store or self._new_store), **options}))
 
+    def assess_sites(self) -> str:
+        """Return the assessment with the inventory."""
+        variables = {"vault_store": format_store(self.store)} if self.store else {}
+        return _playbooks("assess_vault", inventory=["inventory"], **variables)
+
+    def switch_to(self, site: str) -> str:
+        """Return the playbook that makes the site ``A`` or ``B`` active, and the other one its standby or stopped."""
+        playbook = "fail_over_vault" if site == "B" else "fail_back_vault"
+        return _playbooks(playbook, inventory=self.inventory or ["inventory"])
+
     def log_in(self) -> str:
         """Return the assessment with another token, for which the product's client asks."""
         variable = f"{'BAO' if self.cluster.product == OPENBAO else 'VAULT'}_TOKEN"

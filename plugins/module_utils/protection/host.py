@@ -21,6 +21,7 @@ from ..recovery.server_process import find_data_directory, find_server, find_uni
 from ..stores import open_store
 from ..stores.options import parse_stores
 from ..vault.products import read_variable
+from ..vault.sites import STAGE_DIRECTORY
 from .history import History, read_history
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
@@ -92,7 +93,8 @@ def inspect_host(options: Mapping[str, Any], run: Run) -> Facts:
             with suppress(FileNotFoundError):
                 facts["credentials"][name] = read_secret(file.with_name("credentials") / name)
     installed = parse_stores(facts["configs"]["snapshot"].get("destinations"), "the agent's destinations")
-    for path in {*options["directories"], *(store["path"] for store in installed if store["type"] == "filesystem")}:
+    paths = [store["path"] for store in installed if store["type"] == "filesystem"]
+    for path in {*options["directories"], *paths, STAGE_DIRECTORY}:
         if os.path.isabs(path) and os.path.isdir(path):
             facts["directories"][path] = read_history(open_store(path))
     return facts

@@ -28,6 +28,7 @@ from ..base.files import explain, read_regular
 from ..base.redaction import find_inline_secrets
 from ..base.text_files import decode_certificates
 from ..stores.options import parse_stores
+from ..vault.sites import GROUPS
 
 
 class EntryPoint(NamedTuple):
@@ -50,6 +51,10 @@ ENTRY_POINTS = (
     EntryPoint("recover_vault_secrets", "A secret was deleted", "-e vault_secrets_paths=secret/app/db"),
     EntryPoint("review_lost_window", "After a recovery, list what it has lost", "", "lost-window.md"),
     EntryPoint("list_vault_snapshots", "List the snapshots, which also tests the password and the store"),
+)
+SITE_ENTRY_POINTS = (
+    EntryPoint("fail_over_vault", "Site A is lost, or you plan to leave it", "", "vault-site-lost.md"),
+    EntryPoint("fail_back_vault", "Return to site A", "", "vault-site-lost.md"),
 )
 
 COLLECTION = "ansible_collections/custodes/security_dr"
@@ -101,7 +106,10 @@ _COLLECTION_FILES = (
 
 @dataclass(frozen=True, repr=False)
 class Request:
-    """The options of the module vault_recovery_kit. `hosts` has the variables of each host. Paths are absolute."""
+    """The options of the module vault_recovery_kit. `hosts` has the variables of each host. Paths are absolute.
+
+    `site_b` names those of the hosts that are in the second site.
+    """
 
     cluster_id: str
     cluster_name: str
@@ -110,6 +118,7 @@ class Request:
     seal: str = "shamir"
     url: str = ""
     audit_logs: list[str] = field(default_factory=list)
+    site_b: list[str] = field(default_factory=list)
 
 
 class Content:
@@ -127,6 +136,7 @@ class Content:
         self.request = request
         self.certificates: dict[str, bytes] = {}
         self.warnings: list[str] = []
+        self.entry_points = (*(SITE_ENTRY_POINTS if request.site_b else ()), *ENTRY_POINTS)
         self.hosts = {name: dict(self._select(name, variables)) for name, variables in request.hosts.items()}
         self.stores = [
             drop_backup_options(store)
@@ -191,9 +201,13 @@ class Content:
 
     def list_plain_files(self) -> dict[str, str]:
         """Return the text of each unencrypted file but the page and the certificates."""
-        inventory = ["---", "# For other addresses, see README.md.", "vault:", f"  hosts:{'' if self.hosts else ' {}'}"]
-        for name, variables in self.hosts.items():
-            inventory += [f"    {format_yaml(name)}:", *(f"      {k}: {format_yaml(v)}" for k, v in variables.items())]
+        inventory, site_b = ["---", "# For other addresses, see README.md."], self.request.site_b
+        site_a = [name for name in self.hosts if name not in site_b]
+        for group, names in {GROUPS["a"]: site_a, **({GROUPS["b"]: site_b} if site_b else {})}.items():
+            inventory += [f"{group}:", f"  hosts:{'' if names else ' {}'}"]
+            for name in names:
+                variables = (f"      {key}: {format_yaml(value)}" for key, value in self.hosts[name].items())
+                inventory += [f"    {format_yaml(name)}:", *variables]
         comment = "# To override a variable, set it in group_vars/all/local.yml, which no update changes.\n"
         return {
             DEFAULTS: _format_file(comment, self._list_defaults()),
@@ -202,13 +216,15 @@ class Content:
             **{
                 entry.file: f"---\n- name: {entry.purpose}\n"
                 f"  ansible.builtin.import_playbook: custodes.security_dr.{entry.playbook}\n"
-                for entry in ENTRY_POINTS
+                for entry in self.entry_points
             },
         }
 
     def _list_defaults(self) -> dict[str, Any]:
         """Return the variables that let the other playbooks use the connection and the login of the recovery."""
-        first_node = "vault_recovery_nodes[0] | default(hostvars[groups.vault[0]].vault_api_addr)"
+        active = "(hostvars.localhost.__vault_sites.hosts | default(groups.vault))"
+        hosts = active if self.request.site_b else "groups.vault"
+        first_node = f"vault_recovery_nodes[0] | default(hostvars[{hosts}[0]].vault_api_addr)"
         connection = {
             name: Template(f"{{{{ vault_recovery_{name} }}}}")
             for name in ("ca_cert", "tls_server_name", "resolve", "kubernetes")

@@ -9,7 +9,7 @@ import shlex
 from collections.abc import Iterator
 
 from ..base.redaction import hide_url
-from .kit_content import COLLECTION, ENTRY_POINTS, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content
+from .kit_content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content
 
 _COPY = f"collections/{COLLECTION}"
 _PAGE = """\
@@ -22,7 +22,7 @@ If the cluster is lost, start empty nodes, and run this command in this director
 Add `--check` to see the plan first. If the playbook stops, follow its message and run the same command again.
 
 Cluster ID: {id}. Seal: {seal}. Snapshots: {stores}.
-
+{sites}
 ## What else you need
 
 {needs}
@@ -42,7 +42,7 @@ For an older snapshot, add `-e vault_recovery_snapshot=previous`.
 ## Commands
 
 {commands}
-The kit's login only reads. A playbook asks for a token before it writes to a running cluster.
+The kit's login {login}. A playbook asks for a token before it writes to a running cluster.
 Single secrets also need bubblewrap and the `vault` or `bao` program on this machine, and key shares.
 If the first node is down, add `-e vault_kit_url=https://NODE:8200` for single secrets and the lost window.
 
@@ -78,6 +78,8 @@ def format_page(content: Content) -> str:
         id=request.cluster_id,
         seal=request.seal,
         stores=", ".join(map(_name_store, content.stores)),
+        sites=_describe_sites(content),
+        login="only reads, and switches the sites" if request.site_b else "only reads",
         needs="\n".join(f"- {need}" for need in _list_needs(content)),
         copy=_COPY,
         lock=LOCK,
@@ -87,9 +89,18 @@ def format_page(content: Content) -> str:
         commands="\n".join(
             f"{entry.purpose}{f' (runbook {entry.runbook})' if entry.runbook else ''}:\n\n"
             f"    {f'ansible-playbook {entry.file} {entry.arguments}'.strip()}\n"
-            for entry in ENTRY_POINTS
+            for entry in content.entry_points
         ),
         audit=_describe_audit_logs(content),
+    )
+
+
+def _describe_sites(content: Content) -> str:
+    if not content.request.site_b:
+        return ""
+    return (
+        f"\nSite B is {', '.join(content.request.site_b)}. If only one site is lost, fail over instead: see Commands.\n"
+        "The other playbooks ask the hosts which site is active, and act on that site.\n"
     )
 
 
@@ -124,6 +135,8 @@ def _list_needs(content: Content) -> Iterator[str]:
         yield f"The key of the {content.request.seal} seal{f' ({key})' if key else ''}. The nodes need access to it."
     if any("age_recipients" in store and "age_identity" not in store for store in content.stores):
         yield "The private age key of the store."
+    if content.variables.get("vault_failover_command"):
+        yield "For a failover, the programs and files that your vault_failover_command uses."
     if not content.variables.get("vault_recovery_ca_cert"):
         yield "A trust store on this machine that has the CA of the nodes, if they use TLS."
     yield from content.warnings
@@ -135,5 +148,6 @@ def _describe_audit_logs(content: Content) -> str:
     if not (paths and content.hosts):
         return f"{text} Copy {', '.join(paths) or 'them'} there."
     arguments = (f"src={shlex.quote(path)} dest=audit-logs/" for path in paths)
-    commands = "\n".join(f"    ansible vault -b -m fetch -a {shlex.quote(one)}" for one in arguments)
+    groups = "vault:vault_site_b" if content.request.site_b else "vault"
+    commands = "\n".join(f"    ansible {groups} -b -m fetch -a {shlex.quote(one)}" for one in arguments)
     return f"{text}\nIf their disks still exist, copy the logs, and any rotated ones:\n\n{commands}"

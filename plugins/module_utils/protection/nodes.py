@@ -54,7 +54,7 @@ def find_nodes(client: VaultClient, hosts: Sequence[Host], notes: list[str]) -> 
         listed = ", ".join(f"{name} has {node.url}" for name, node in nodes.items())
         raise ProtectionError(f"Several hosts have the same address: {listed}. Set vault_api_addr for each host.")
     if len(peers) > len(hosts):
-        problem = f"The cluster has {len(peers)} nodes, but the group vault has {len(hosts)} hosts."
+        problem = f"The cluster has {len(peers)} nodes, but the inventory has {len(hosts)} of them."
         if not any(node.http_status == 200 for node in nodes.values()):
             raise ProtectionError(f"{problem} None of them is the leader, which takes the snapshots. Add the others.")
         notes.append(f"{problem} While another node is the leader, no snapshot is taken. Add the other nodes.")

@@ -29,6 +29,7 @@ from .history import History, read_history
 from .kit_content import Content, Request
 from .names import CANARY, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from .nodes import Host, find_nodes
+from .second_site import SecondSite, describe_server, has_bucket
 from .storage import Options
 
 DEFAULT_RPO = "30m"
@@ -37,6 +38,7 @@ SETTINGS = (
     *(
         "vault_protect_key_shares",
         "vault_protect_prove_again",
+        "vault_failover_command",
         "vault_snapshot_on_calendar",
         "vault_snapshot_vault",
         "vault_snapshot_destinations",
@@ -70,6 +72,7 @@ class Site:
         extra: variables of the roles from -e, which nothing can override.
         ask: takes a question and whether its answer is secret. Returns None without a terminal.
         read_kit: takes a password or None, and the ID of the cluster. Returns the result of vault_recovery_kit_info.
+        nodes: the hosts with a running server, of both sites.
     """
 
     settings: Mapping[str, Any]
@@ -82,6 +85,7 @@ class Site:
     testers: Sequence[Host] = ()
     extra: Mapping[str, Any] = field(default_factory=dict)
     check_mode: bool = False
+    second: Optional[SecondSite] = None
 
 
 class Preparation:
@@ -95,6 +99,7 @@ class Preparation:
         self._unanswered: list[str] = []
         self._health = NodeHealth("", reachable=False)
         self._nodes: dict[str, NodeHealth] = {}
+        self._stopped = {host.name: site.second.recall(host) for host in site.second.stopped} if site.second else {}
 
     @property
     def _seal(self) -> str:
@@ -110,8 +115,9 @@ class Preparation:
         site = self.site
         self._check_cluster()
         recovery_role = self.settings.get("vault_snapshot_recovery_role", get_role_path(RECOVERY))
-        changes = access.plan_objects(self.client, recovery_role)
+        changes = access.plan_objects(self.client, recovery_role, follows=site.second.follows if site.second else None)
         password, kit = self._open_kit()
+        self.settings.setdefault("vault_failover_command", kit.get("vault_failover_command"))
         stores = self._find_stores(kit)
         in_pods = bool(self.client.connection.kubernetes)
         if in_pods:
@@ -161,6 +167,7 @@ class Preparation:
             "continues": not site.check_mode or (has_agents and not is_changed),
             # For pods, the controller takes this snapshot, and may have no access to the store.
             "needs_snapshot": is_outdated and not (in_pods and history is None),
+            "site_records": site.second.plan_records() if site.second else {},
             "password": password,
             "kit_directory": self.settings.get("vault_kit_directory") or "vault-kit",
             "proof": {
@@ -414,11 +421,16 @@ class Preparation:
             "rpo": shared["vault_rpo"],
         }
         result["connection"] = {**site.admin, **tls, "url": connection.url}
-        for host in site.agents:
-            url = self._nodes[host.name].url if host.name in self._nodes else site.admin["url"]
+        servers = {host.name: describe_server(self._nodes[host.name].url, host.facts["server"]) for host in site.nodes}
+        servers.update(self._stopped)
+        for host in map(site.second.inherit, site.agents) if site.second else site.agents:
+            url = servers[host.name]["vault_api_addr"] if host.name in servers else site.admin["url"]
             plan = agents.plan_agent(
-                host, {"url": url, **tls}, result["connection"], stores, is_node=host.name in self._nodes
+                host, {"url": url, **tls}, result["connection"], stores, is_node=host.name in servers
             )
+            if host.name in self._stopped and not has_bucket(stores, site.agents):
+                # The host may find no snapshot. The plan and the assessment say so, and the kit is still needed.
+                plan["variables"]["vault_snapshot_verify"] = False
             result["agents"][host.name] = {**plan, "variables": {**shared, "vault_api_addr": url, **plan["variables"]}}
         for host in (one for one in site.testers if one.name in test_nodes):
             result["restore_tests"][host.name] = agents.plan_restore_test(
@@ -438,37 +450,24 @@ class Preparation:
             **{f"vault_recovery_{name}": value for name, value in {**tls, "resolve": connection.resolve}.items()},
             **{_LOGINS[role]: login for role, login in logins.items()},
             _PREVIOUS: previous,
+            "vault_failover_command": site.second and self.settings["vault_failover_command"],
             # No host remembers the retention and the object lock of a CronJob.
             "vault_protect_store": connection.kubernetes and [{**store, "age_identity": None} for store in stores],
         }
         devices = (self.client.get_optional("sys/audit") or {}).get("data") or {}
         logs = [str((device.get("options") or {}).get("file_path")) for device in devices.values()]
+        product = {"vault_product": health.product} if health.product else {}
         result["kit"] = {
             "cluster_id": str(health.cluster_id),
             "cluster_name": str(health.cluster_name),
             "variables": {name: value for name, value in variables.items() if value},
-            "hosts": {host.name: self._describe_host(host) for host in site.nodes},
+            "hosts": {name: {**server, **product} for name, server in servers.items()},
             "seal": self._seal,
             "url": site.admin["url"] if connection.kubernetes else "",
             "audit_logs": sorted(path for path in logs if path.startswith("/")),
         }
         Content(Request(**result["kit"]))
         return result
-
-    def _describe_host(self, host: Host) -> Options:
-        server, service = host.facts["server"], host.facts["server"].get("service")
-        values = {
-            "vault_api_addr": self._nodes[host.name].url,
-            "vault_product": self._health.product,
-            "vault_recovery_service": service,
-            **{
-                f"vault_recovery_{verb}_command": service and f"systemctl {verb} {service}"
-                for verb in ("stop", "start")
-            },
-            "vault_recovery_data_path": server.get("data_path"),
-            "vault_quorum_node_id": server.get("node_id"),
-        }
-        return {name: value for name, value in values.items() if value}
 
     def _show_plan(self, changes: Sequence[str], stores: Sequence[Options], is_proven: bool, missing: str) -> None:
         site, labels = self.site, ", ".join(map(storage.get_label, stores))
@@ -478,6 +477,7 @@ class Preparation:
             map(storage.get_label, stores)
         )
         lines += [f"Stop writing to {label}, whose snapshots stay" for label in sorted(dropped)]
+        lines += site.second.describe(stores, site.agents) if site.second else ()
         if not is_proven:
             lines.append(f"Leave the snapshot unproven: {missing}" if missing else "Prove a snapshot by restoring it")
         lines.append(f"Keep the recovery kit up to date in {self.settings.get('vault_kit_directory') or 'vault-kit'}")

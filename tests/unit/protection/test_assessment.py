@@ -15,10 +15,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.as
     Backups,
     Certificate,
     Cluster,
+    Follower,
     Lock,
     Login,
     Mount,
     Snapshot,
+    Staged,
+    Standby,
     Unknown,
     Voters,
 )
@@ -58,8 +61,8 @@ def snapshot(**changes):
     return store(snapshot=replace(SNAPSHOT, **changes))
 
 
-def assess(stores=(STORE, ESCROW), rpo=None, **changes):
-    return Assessment(replace(CLUSTER, **changes), stores, NOW, rpo).to_dict()
+def assess(stores=(STORE, ESCROW), rpo=None, standby=None, **changes):
+    return Assessment(replace(CLUSTER, **changes), stores, NOW, rpo, standby=standby).to_dict()
 
 
 def row(name, **facts):
@@ -224,3 +227,66 @@ def test_the_report_shows_outside_text_as_text(tmp_path):
     assert "<b>" not in page.read_text()
     assert json.loads(record.read_text()) == result
     assert all(any(one["fix"] in line for line in lines) for one in result["disasters"])
+
+
+CURRENT, GONE = Follower("b1", "host-b1", True, 3, 1.2), Follower("b2", "host-b2", False, 0, 40)
+FOLLOWING = Standby("B", True, ["a4"])
+
+
+def following(*followers, standby=FOLLOWING, voters="abc"):
+    return {"standby": standby, "voters": Voters(list(voters), followers=followers), "product": "OpenBao"}
+
+
+def stopped(*staged):
+    return {"standby": Standby("B", False, staged=staged), "id": "id"}
+
+
+@pytest.mark.parametrize(
+    ("facts", "verdict", "risk"),
+    [
+        (following(GONE, CURRENT._replace(entries_behind=9), CURRENT), "survives", "3 entries"),
+        (following(CURRENT._replace(entries_behind=0)), "survives", "last 2 s"),
+        (following(GONE), "fails", "all"),
+        (following(), "fails", "all"),
+        (following(CURRENT._replace(entries_behind=1001)), "fails", "all"),
+        (following(CURRENT._replace(last_contact=61)), "fails", "all"),
+        (following(CURRENT._replace(id="a4")), "fails", "all"),
+        (following(CURRENT, standby=None), "unknown", "3 entries"),
+        (following(CURRENT, standby=Standby("B", None)), "unknown", "unknown"),
+        (following(CURRENT, standby=replace(FOLLOWING, is_outdated=True)), "fails", "all"),
+        ({"standby": FOLLOWING, "voters": DENIED}, "unknown", "unknown"),
+        (stopped(DENIED, Staged("b2", "one.snap", NOW - 300, "id")), "survives", "last 5 min"),
+        (stopped(DENIED, Staged("b2", "", 0, "")), "unknown", "unknown"),
+        (stopped(Staged("b1", "", 0, "")), "fails", "all"),
+        (stopped(Staged("b1", "one.snap", NOW - 300, "other")), "fails", "all"),
+        (stopped(Staged("b1", "one.snap", NOW - 30 * HOUR, "id")), "fails", "last 30 h"),
+        (stopped(Staged("b1", "one.snap", NOW + HOUR, "id")), "unknown", "unknown"),
+    ],
+)
+def test_without_a_snapshot_the_second_site_decides(facts, verdict, risk):
+    lost = row("site_lost", stores=store(snapshot=None), **facts)
+    assert (lost["verdict"], report.describe_risk(lost)) == (verdict, risk)
+    findings = [(one["id"], one["checked"]) for one in assess(**facts)["findings"]]
+    is_reported = facts["standby"] and verdict != "survives"
+    assert findings == ([("standby_not_ready", verdict == "fails")] if is_reported else [])
+
+
+def test_a_store_still_counts_if_the_second_site_does_not():
+    assert row("site_lost", **following(GONE))["seconds_at_risk"] == 600
+
+
+def test_a_second_site_cannot_replace_a_seal_key_in_the_lost_region():
+    stores = store(options={**BUCKET, "vault_region": "eu-west-1"})
+    assert row("site_lost", stores=stores, **following(CURRENT))["verdict"] == "fails"
+
+
+def test_non_voters_add_no_fault_tolerance():
+    lost = row("node_lost", **following(CURRENT, CURRENT, voters="a"))
+    assert (lost["verdict"], lost["entries_at_risk"]) == ("fails", 3)
+    assert row("node_lost", **following(GONE, GONE, GONE))["verdict"] == "survives"
+
+
+def test_the_fix_for_an_old_site_keeps_the_active_one():
+    (finding,) = assess(standby=Standby("A", True, rivals=["a1"]))["findings"]
+    assert (finding["id"], finding["fix"].rpartition(".")[2]) == ("old_site_running", "fail_over_vault")
+    assert assess(standby=Standby("B", True, rivals=["b1"], is_recorded=False))["findings"][0]["fix"] == ""

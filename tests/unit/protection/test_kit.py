@@ -16,7 +16,7 @@ from ansible.parsing.vault import VaultSecret
 from ansible.plugins.filter import encryption
 from ansible.template import is_trusted_as_template
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, read_hosts
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import (
@@ -105,6 +105,20 @@ def test_check_mode_and_a_second_run_change_nothing(write, path):
     assert read_all(path) == before
     assert path.stat().st_mode & 0o777 == 0o700
     assert load_hosts(path) == HOSTS
+
+
+def test_a_second_site_adds_its_group_and_its_playbooks_to_an_existing_kit(write, path):
+    write()
+    assert not list(path.glob("fail-*"))
+    assert read_kit_hosts(path) == HOSTS
+    site_b = {"b-1": {"vault_api_addr": "https://b-1:8200"}}
+    variables = {"groups": {"vault": list(HOSTS), "vault_site_b": ["b-1"]}, "hostvars": {**HOSTS, **site_b}}
+    write(hosts=read_hosts(variables, {}), site_b=["b-1"])
+    inventory = DataLoader().load_from_file(str(path / "inventory.yml"))
+    assert inventory == {"vault": {"hosts": HOSTS}, "vault_site_b": {"hosts": site_b}}
+    assert read_kit_hosts(path) == {**HOSTS, **site_b}
+    assert sorted(file.name for file in path.glob("fail-*")) == ["fail-back-vault.yml", "fail-over-vault.yml"]
+    assert not (path / kit.EDITED).exists()
 
 
 def test_no_planted_secret_reaches_the_kit(write, path, tmp_path, monkeypatch):
