@@ -8,7 +8,8 @@
 #     -e '{"dr_drill_window": {"begin": "2026-11-27T20:00Z", "end": "2026-11-27T22:00Z"}}'
 #
 # Unless you set dr_drill_mode=drill, the playbook runs a rehearsal, which stops nothing and only checks that a drill is possible.
-# The drill has six parts. If one part fails, the other parts still run. At the end of each part, the drill starts the stopped
+# The drill has six parts, and an optional seventh that moves the production Vault to the second site and back (--tags failover).
+# If one part fails, the other parts still run. At the end of each part, the drill starts the stopped
 # service again. If the controller fails, a rollback timer on the host restarts the service. If a real alert fires, the drill
 # rolls its fault back immediately and aborts.
 # Variables: roles/dr_drill/defaults/main.yml and docs/guides/drills.md. Weekly rehearsal: schedule_dr_drill.yml.
@@ -77,6 +78,26 @@
       when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
       tags: [monitoring, watchers]
 
+# The failover works on the hosts of both sites simultaneously. Without that part, this play has no hosts.
+- name: Drill the failover
+  hosts: "{{ hostvars.localhost.__dr_drill_checked.failover_hosts | default('!all') }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tags: always
+  ignore_unreachable: true
+  tasks:
+    - name: Part 7 - Failover - move Vault to the second site and back
+      ansible.builtin.include_role: *part
+      vars: {dr_drill_part: failover}
+      when: not hostvars.localhost.__dr_drill_part_finish.abort_reason | default('')
+      tags: failover
+
+- name: Finish the disaster recovery drill
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tags: always
+  tasks:
     - name: Write the record and the report
       ansible.builtin.import_role:
         name: custodes.security_dr.dr_drill

@@ -34,6 +34,10 @@ DESCRIPTIONS = {
         "Monitoring detects the loss of the primary Prometheus server",
         "time until the alert from the secondary server reaches the receiver",
     ),
+    "failover": (
+        "Vault moves to the second site and back",
+        "time until the canaries are readable on the new site, in the slower direction",
+    ),
 }
 """The title of each part, and the description of its objective."""
 
@@ -75,6 +79,13 @@ class Code(Enum):
     DELETE_SNAPSHOTS = "Delete the snapshots on the controller"
     WIPE = "Delete the restored data"
     UNLOCK = "Unlock the DR cluster"
+    CHECK_SITES = "Check that site A is active"
+    PLAN_FAILOVER = "Plan the failover to site B"
+    FAIL_OVER = "Fail over to site B"
+    FINISH_FAILOVER = "Finish the failover if it has failed halfway"
+    FAIL_BACK = "Fail back to site A"
+    # failover.yml runs this before each of the last four.
+    PREPARE_MOVE = "Prepare the change of the site"
     # wipe.yml runs these between its tasks on the hosts.
     IDENTIFY_DATA = "Check that the data on the DR cluster belongs to a drill"
     FIND_DATABASES = "Select the hosts with an open database"
@@ -85,7 +96,7 @@ class Step(NamedTuple):
 
     Attributes:
         tasks: the role's task file. ``step`` runs on the controller, and the other files touch `host`.
-        state: the state for the drill_fault module.
+        state: the state for the drill_fault module, or the step that PREPARE_MOVE prepares.
         entry_points: the steps of the role vault_recovery.
     """
 
@@ -140,6 +151,9 @@ def decide(part: str, settings: Settings, progress: Progress) -> list[Step]:
         return list(_cleanup(part, settings, progress))
     if part == "vault":
         return list(_vault(progress))
+    if part == "failover":
+        move = Code.PLAN_FAILOVER if progress.dry_run else Code.FAIL_OVER
+        return [Step(Code.CHECK_SITES, "sites"), Step(move, "failover")]
     checks, exercise = _steps(part, settings, progress.dry_run)
     return checks if progress.dry_run else checks + exercise
 
@@ -207,6 +221,8 @@ def _cleanup(part: str, settings: Settings, progress: Progress) -> Iterator[Step
             yield Step(Code.WIPE, "wipe")
         # With an earlier unlock, another controller's drill could find the copy, or lose its data to this cleanup.
         yield Step(Code.UNLOCK, "unlock")
+    if part == "failover" and Code.CHECK_SITES.name in progress.done:
+        yield from (Step(Code.FINISH_FAILOVER, "failover"), Step(Code.FAIL_BACK, "failover"))
 
 
 def _fault(code: Code, part: str, settings: Settings) -> Step:

@@ -29,6 +29,8 @@ PART_LABELS = {
     "host_detection": "Host detection",
     "monitoring": "Monitoring",
 }
+OPTIONAL_LABELS = {"failover": "Failover"}
+"""The parts that the report counts only if a drill has selected them."""
 TREND_TITLES = {
     "rto_seconds": "Recovery time of Vault (RTO)",
     "rpo_seconds": "Age of the Vault snapshot (RPO)",
@@ -141,14 +143,19 @@ def list_quarters(drills: Sequence[DrillRecord], today: str) -> list[list[str]]:
             key = (drill.get("environment", ""), _get_quarter(drill["started_at"]), part["name"])
             results.setdefault(key, []).append(_format_result(part, drill))
     quarters = [_get_quarter(date) for date in (today, *(drill["started_at"] for drill in drills))]
-    rows = [["Quarter", *PART_LABELS.values()]]
+    labels = _list_labels([name for drill in drills for name in drill["scope"]])
+    rows = [["Quarter", *labels.values()]]
     # A drill in staging proves nothing about production.
     for environment in sorted({drill.get("environment", "") for drill in drills}):
         for quarter in range(max(quarters), min(quarters) - 1, -1):
             missing = ["not yet run" if quarter == quarters[0] else "NOT RUN"]
-            cells = [", then ".join(results.get((environment, quarter, name), missing)) for name in PART_LABELS]
+            cells = [", then ".join(results.get((environment, quarter, name), missing)) for name in labels]
             rows.append([f"{quarter // 4} Q{quarter % 4 + 1} {environment}".strip(), *cells])
     return rows
+
+
+def _list_labels(selected: Sequence[str]) -> dict[str, str]:
+    return {**PART_LABELS, **{name: label for name, label in OPTIONAL_LABELS.items() if name in selected}}
 
 
 def _format_result(part: Part, drill: DrillRecord) -> str:
@@ -181,7 +188,7 @@ def _render_table(title: str, rows: list[list[str]]) -> list[str]:
 
 def _format_scope(record: DrillRecord) -> str:
     environment = f" in {record['environment']}" if record.get("environment") else ""
-    return f"{len(record['scope'])} of {len(PART_LABELS)} parts{environment}"
+    return f"{len(record['scope'])} of {len(_list_labels(record['scope']))} parts{environment}"
 
 
 def _render_newest_drill(drill: DrillRecord, today: str) -> list[str]:
@@ -197,6 +204,10 @@ def _render_newest_drill(drill: DrillRecord, today: str) -> list[str]:
         unit = part["objective"]["unit"]
         measured, maximum = _format_value(part["measured"], unit), _format_value(part["objective"]["maximum"], unit)
         lines.append(markdown_row(part["title"], measured, maximum, part["verdict"]))
+        for name in ("failover", "failback"):
+            if verdict := part["measurements"].get(f"{name}_verdict"):
+                seconds = _format_value(part["measurements"].get(f"{name}_seconds"), unit)
+                lines.append(markdown_row(f"- {name}", seconds, maximum, verdict))
     lines += ["", "## Open findings", ""]
     for finding in _get_open_findings(drill):
         due = f"due {finding['due']}{', OVERDUE' if finding['due'] < today else ''}"
@@ -224,7 +235,7 @@ def _get_open_findings(drill: Optional[DrillRecord]) -> list[Finding]:
 
 
 def _get_part_label(name: str) -> str:
-    return PART_LABELS.get(name, name)
+    return _list_labels([name]).get(name, name)
 
 
 def _format_start_time(record: DrillRecord) -> str:

@@ -26,6 +26,7 @@ _REQUIRED = {
     "alerting": ["alertmanagers", "receiver"],
     "host_detection": ["host_detection_host", "host_detection_fault", "host_detection_receiver"],
     "monitoring": ["monitoring_fault", "alertmanagers", "receiver"],
+    "failover": ["vault_recovery_canaries"],
 }
 PARTS = list(_REQUIRED)
 FAULT_TYPES = ("systemd_unit", "kubernetes", "commands")
@@ -91,13 +92,17 @@ class Settings:
     monitoring_fault: Json
     monitoring_labels: Json
     monitoring_objective: int
+    failover_objective: int
+    failover_directory: str
     production_hosts: Sequence[str]
+    has_second_site: bool
     hostvars: Mapping[str, Mapping[str, Any]]
 
     @property
     def scope(self) -> list[str]:
-        """The parts that the variables and the tags select."""
-        return [part for part in self.parts if {"all", part} & set(self.tags) and part not in self.skip_tags]
+        """The parts that the variables and the tags select. The failover is no default part, so its tag adds it."""
+        parts = [*self.parts, *({"failover"} & set(self.tags) - set(self.parts))]
+        return [part for part in parts if {"all", part} & set(self.tags) and part not in self.skip_tags]
 
     @property
     def affects_production(self) -> bool:
@@ -127,12 +132,16 @@ class Settings:
 
 
 def check(settings: Settings, now: datetime) -> Json:
-    """Return the ``scope`` and the ``window`` for the record. Raises DrillError with every problem of the settings."""
+    """Return the ``scope`` and the ``window`` for the record, and the ``failover_hosts`` if that part is selected.
+
+    Raises DrillError with every problem of the settings.
+    """
     problems = list(_find_problems(settings, now))
     if problems:
         raise DrillError(f"{' '.join(problems)} The drill was not started.")
     window = f"{settings.window['begin']} to {settings.window['end']}" if settings.affects_production else ""
-    return {"scope": settings.scope, "window": window}
+    hosts = {"failover_hosts": ["localhost", *settings.production_hosts]} if "failover" in settings.scope else {}
+    return {"scope": settings.scope, "window": window, **hosts}
 
 
 def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
@@ -164,8 +173,9 @@ def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
 
 def _check_approval(settings: Settings, now: datetime) -> Iterator[str]:
     if not settings.environment or settings.confirm != settings.environment:
+        moves = ", and moves the production Vault to site B and back" if "failover" in settings.scope else ""
         yield (
-            f"This drill stops services in '{settings.environment}' ({', '.join(settings.scope)}). Set "
+            f"This drill stops services in '{settings.environment}' ({', '.join(settings.scope)}){moves}. Set "
             "dr_drill_environment, and set dr_drill_confirm to the same name. To run only the checks, without stopping "
             "a service, use dr_drill_mode=rehearsal."
         )
@@ -219,5 +229,7 @@ def _check_part(settings: Settings, part: str) -> Iterator[str]:
     renew = settings.certificates_renew
     if part == "certificates" and renew and "certificate" not in renew and not {"host", "command"} <= renew.keys():
         yield "dr_drill_certificates_renew needs either a certificate, or a host and a command."
+    if part == "failover" and not settings.has_second_site:
+        yield "The failover part needs hosts in the inventory group vault_site_b (docs/guides/second-site.md)."
     if part == "monitoring" and not settings.monitoring_labels.get("alertname"):
         yield "dr_drill_monitoring_labels needs an alertname."

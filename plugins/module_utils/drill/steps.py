@@ -12,7 +12,7 @@ from typing import Optional
 
 from ..base.command_output import hide_in_output
 from ..base.errors import DrillError
-from . import results, vault_steps
+from . import failover_steps, results, vault_steps
 from .fault_options import read_ca
 from .part import merge_fault, skip_reason
 from .procedure import Code, Step
@@ -312,6 +312,7 @@ def _await_prometheus_alert(part: RunningPart, _step: Step, _outcome: Json) -> N
 # The other steps have no result to check.
 _STEPS: dict[Code, Callable[[RunningPart, Step, Json], Optional[Json]]] = {
     **vault_steps.STEPS,
+    **failover_steps.STEPS,
     Code.CHECK_RECEIVER: _check_receiver,
     Code.CHECK_FAULT: _record_fault,
     Code.INJECT: _record_fault,

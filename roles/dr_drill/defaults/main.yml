@@ -1,5 +1,5 @@
 ---
-# Drill parts to run. --tags and --skip-tags reduce this list further.
+# Drill parts to run. --tags and --skip-tags reduce this list further. The optional part failover moves production to the second site and back.
 dr_drill_parts: [vault, logs, certificates, alerting, host_detection, monitoring]
 # The mode "rehearsal" stops nothing and only checks that a drill is possible. The mode "drill" stops services and measures the recovery.
 dr_drill_mode: rehearsal
@@ -80,6 +80,8 @@ dr_drill_host_detection_objective: 120
 dr_drill_monitoring_fault: "{{ lookup('custodes.security_dr.renamed', 'dr_drill_monitoring_fault', default={}) }}"
 dr_drill_monitoring_labels: "{{ lookup('custodes.security_dr.renamed', 'dr_drill_monitoring_labels', default={'alertname': 'PrometheusDown'}) }}"
 dr_drill_monitoring_objective: "{{ lookup('custodes.security_dr.renamed', 'dr_drill_monitoring_objective', default=120) }}"
+
+dr_drill_failover_objective: 300
 
 # Schedule, user and command for the rehearsal that schedule_dr_drill.yml sets up on the controller. The command is a list of arguments.
 dr_drill_schedule_on_calendar: Mon *-*-* 06:00

@@ -14,6 +14,7 @@ argument_specs:
       dr_drill_parts:
         description:
           - Drill parts to run. To narrow this list, pass part names to C(--tags) or C(--skip-tags).
+          - The optional part V(failover) moves the production Vault to the second site and back. Add it here, or name it in C(--tags).
         type: list
         elements: str
         default: ["vault", "logs", "certificates", "alerting", "host_detection", "monitoring"]
@@ -41,6 +42,7 @@ argument_specs:
       dr_drill_confirm:
         description:
           - Repeat the environment name here to confirm the drill. Required if O(dr_drill_mode=drill), unless V(vault) is the only drill part that you run.
+          - With the part V(failover), this also confirms that the production Vault moves to the second site and back.
         type: str
         default: ""
       dr_drill_window:
@@ -329,6 +331,13 @@ argument_specs:
           - Also accepts a duration, such as V(15m).
         type: raw
         default: 120
+      dr_drill_failover_objective:
+        description:
+          - Maximum number of seconds until the canaries are readable on the new site, for the failover and for the failback.
+          - Also accepts a duration, such as V(15m).
+        type: raw
+        default: 300
+        version_added: 1.1.0
       dr_drill_schedule_on_calendar:
         description:
           - Rehearsal schedule, in systemd.time(7) format.

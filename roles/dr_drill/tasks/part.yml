@@ -1,6 +1,7 @@
 ---
 # plugins/module_utils/drill/procedure.py has the steps of each part. A step names its task file: step.yml runs on the
-# controller, and the other files touch a host and pass the outcome to drill_step.
+# controller, and the other files touch a host and pass the outcome to drill_step. The play of the failover has the hosts of both sites after
+# localhost, so each task runs once.
 - name: Run the drill part, roll back its changes, and record its result
   module_defaults:
     custodes.security_dr.drill_step:
@@ -14,6 +15,7 @@
     - name: Start the drill part, unless the maintenance window has ended or a real alert is firing
       custodes.security_dr.drill_step:
         phase: start
+      run_once: true # noqa: run-once[task]
       register: __dr_drill_next
 
     - name: Run the steps of the drill part
@@ -27,11 +29,13 @@
     - name: Record the reason for the failure
       custodes.security_dr.drill_part:
         failed_task: "{{ ansible_failed_result }}"
+      run_once: true # noqa: run-once[task]
 
   always:
     - name: Decide how to clean up after the drill part
       custodes.security_dr.drill_step:
         phase: end
+      run_once: true # noqa: run-once[task]
       register: __dr_drill_next
 
     - name: Clean up after the drill part
@@ -46,8 +50,10 @@
           owner: "{{ dr_drill_finding_owner }}"
           due_days: "{{ dr_drill_finding_days }}"
         stop_on_failure: "{{ dr_drill_stop_on_failure }}"
+      run_once: true # noqa: run-once[task]
       register: __dr_drill_part_finish
 
     - name: Show the verdict of this drill part
       ansible.builtin.debug:
         msg: "{{ __dr_drill_part_finish.summary }}"
+      run_once: true # noqa: run-once[task]

@@ -61,4 +61,7 @@ __dr_drill_settings:
   monitoring_fault: "{{ dr_drill_monitoring_fault }}"
   monitoring_labels: "{{ dr_drill_monitoring_labels }}"
   monitoring_objective: "{{ dr_drill_monitoring_objective | custodes.security_dr.duration('dr_drill_monitoring_objective', whole=true) }}"
+  failover_objective: "{{ dr_drill_failover_objective | custodes.security_dr.duration('dr_drill_failover_objective', whole=true) }}"
+  failover_directory: "{{ vault_failover_directory | default('vault-failover') | custodes.security_dr.controller_path }}"
+  has_second_site: "{{ groups['vault_site_b'] | default([]) | length > 0 }}"
   production_hosts: "{{ groups['vault'] | default([]) + groups['vault_site_b'] | default([]) }}"

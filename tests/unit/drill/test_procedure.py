@@ -52,6 +52,11 @@ ABSENT = {"arrived": False, "problem": ""}
         ("host_detection", DRY, {}, "CHECK_RECEIVER CHECK_FAULT"),
         ("host_detection", ENDED, {}, "ENSURE_ROLLED_BACK"),
         ("host_detection", ENDED | {"done": {"INJECT": 1}}, {}, "ENSURE_ROLLED_BACK REMOVE_MINER SCAN_AGAIN"),
+        ("failover", {}, {}, "CHECK_SITES FAIL_OVER"),
+        ("failover", DRY, {}, "CHECK_SITES PLAN_FAILOVER"),
+        ("failover", ENDED, {}, ""),
+        ("failover", ENDED | {"done": {"CHECK_SITES": 1}}, {}, "FINISH_FAILOVER FAIL_BACK"),
+        ("failover", DRY | ENDED | {"done": {"CHECK_SITES": 1}}, {}, ""),
         ("monitoring", {}, {}, f"CHECK_RECEIVER CHECK_NO_EARLIER_ALERT {INJECT} AWAIT_PROMETHEUS_ALERT"),
     ],
 )

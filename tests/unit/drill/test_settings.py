@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_options import fault_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import PARTS, check
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import check
 from unit.drill.samples import NOW, PRODUCTION, settings
 
 TIME = datetime.fromtimestamp(NOW, timezone.utc)
@@ -25,10 +25,13 @@ def dr_address(address):
 @pytest.mark.parametrize(
     ("changes", "scope", "has_window"),
     [
-        ({}, PARTS, True),
+        ({}, settings().parts, True),
         ({"tags": ["logs", "alerting"], "skip_tags": ["logs"], "logs_hosts": []}, ["alerting"], True),
-        ({"mode": "rehearsal", **UNAPPROVED}, PARTS, False),
+        ({"mode": "rehearsal", **UNAPPROVED}, settings().parts, False),
         ({"tags": ["vault"], "alertmanagers": [], **UNAPPROVED}, ["vault"], False),
+        ({"tags": ["failover", "logs"], "has_second_site": True}, ["logs", "failover"], True),
+        ({"parts": ["vault", "failover"], "has_second_site": True}, ["vault", "failover"], True),
+        ({"parts": ["vault", "failover"], "skip_tags": ["failover"], **UNAPPROVED}, ["vault"], False),
         ({"tags": ["logs"], "vault_hosts": ["production", "unknown"]}, ["logs"], True),
     ],
 )
@@ -43,6 +46,11 @@ def test_valid_settings(changes, scope, has_window):
         ({"mode": "real"}, "dr_drill_mode"),
         ({"operator": " ", "confirm": "production"}, "dr_drill_operator.*dr_drill_confirm"),
         ({"environment": "", "confirm": ""}, "dr_drill_environment"),
+        (
+            {"tags": ["failover"], "has_second_site": True, "confirm": ""},
+            "moves the production Vault.*dr_drill_confirm",
+        ),
+        ({"tags": ["failover"]}, "vault_site_b"),
         ({"tags": ["nothing"]}, "dr_drill_parts"),
         ({"parts": ["logs", "nothing"]}, "dr_drill_parts"),
         ({"window": {}}, "outside"),

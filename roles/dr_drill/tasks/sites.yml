@@ -1,0 +1,15 @@
+---
+- name: Read the site record of every host
+  custodes.security_dr.vault_site_node:
+  delegate_to: "{{ item }}"
+  become: true
+  loop: "{{ __dr_drill_settings.production_hosts }}"
+  run_once: true # noqa: run-once[task]
+  register: __dr_drill_outcome
+  ignore_unreachable: true
+  failed_when: false
+
+- name: "{{ __dr_drill_step.name }}"
+  custodes.security_dr.drill_step:
+    outcome: {results: "{{ __dr_drill_outcome.results }}", play_hosts: "{{ ansible_play_hosts_all }}"}
+  run_once: true # noqa: run-once[task]
