@@ -30,9 +30,8 @@ class Unit:
     def check(self, *key_ids):
         running = find_server(self.node.pid, self.node.port) if self.node.running else None
         checked = seal.check_seal(self.run, "vault", running, key_ids)
-        assert not [
-            value for value in self.variables.values() if len(value) > 20 and value in str([checked, self.commands])
-        ]
+        secrets = [value for name, value in self.variables.items() if name.endswith(("KEY", "KEY_ID", "TOKEN"))]
+        assert not [secret for secret in secrets if secret in str([checked, self.commands])]
         return checked["result"], checked["detail"]
 
     def run(self, command):

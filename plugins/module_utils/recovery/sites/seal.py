@@ -25,6 +25,7 @@ from ...base.owned_files import Content, put
 from ...base.paths import set_up_directory
 from ...base.redaction import Redactor, hide_in_file, list_values, mask_values
 from ...base.untrusted import MAX_BYTES
+from ...vault.products import read_variable
 from ..node_checks import check_kms
 from ..origin import FAILED, NOT_CHECKED, PASSED
 from ..server_config import has_key, read_config, read_files, read_options
@@ -99,7 +100,7 @@ def _read_unit(run: Run, service: str, server: ServerProcess | None) -> _Unit:
 def _may_have_seal(server: ServerProcess) -> bool:
     with suppress(OSError, ValueError):
         if config := "\n".join(read_files(server.arguments)):
-            return bool(re.search(r"\bseal\b", config)) or any("SEAL_TYPE" in name for name in server.environment)
+            return bool(re.search(r'\bseal[\s"={]', config)) or any("SEAL_TYPE" in name for name in server.environment)
     return True
 
 
@@ -133,7 +134,9 @@ def _diagnose(run: Run, unit: _Unit) -> str | None:
     with validation_directory("seal-check-", RecoveryError) as stage:
         set_up_directory(stage, 0o711)
         put(f"{stage}/storage.hcl", Content(b'storage "inmem" {}\ndisable_mlock = true\n', 0o644))
-        escaped = {name: re.sub(r'(["\\])', r"\\\1", value) for name, value in unit.variables.items()}
+        # With its retries, a transit seal needs 8 s to report that its cluster is sealed.
+        variables = {**unit.variables, "VAULT_MAX_RETRIES": "0"}
+        escaped = {name: re.sub(r'(["\\])', r"\\\1", value) for name, value in variables.items()}
         put(f"{stage}/env", Content("".join(f'{name}="{value}"\n' for name, value in escaped.items()).encode(), 0o600))
         properties = [
             f"EnvironmentFile={stage}/env",
@@ -160,7 +163,9 @@ def _diagnose(run: Run, unit: _Unit) -> str | None:
 def _explain_timeout(server: ServerProcess) -> tuple[str, str]:
     """Return FAILED if the KMS does not answer this process either. A slow host alone proves nothing."""
     detail = f"The server did not load its seal within {TIMEOUT} s"
-    url = read_config(server, next(iter(read_options(server)[1]), "")).kms_url
+    seal_type = next(iter(read_options(server)[1]), "")
+    address = read_variable(server.environment, "ADDR") if seal_type == "transit" else None
+    url = read_config(server, seal_type).kms_url or address
     uses_proxy = any(name.lower() in ("https_proxy", "http_proxy") for name in server.environment)
     if url and not uses_proxy and (problem := check_kms(url).get("problem")):
         return FAILED, f"{detail}, and its KMS does not answer: {_quote(f'{url}: {problem}', server)}"
@@ -189,5 +194,6 @@ def _list_failures(check: dict[str, Any]) -> Iterator[str]:
 
 
 def _quote(text: str, server: ServerProcess) -> str:
-    text = Redactor(read_options(server)[1]).text(mask_values(text, list_values(server.environment)))
+    hidden = [value for name, value in server.environment.items() if not re.search("REGION|ENDPOINT|_ADDR$", name)]
+    text = Redactor(read_options(server)[1]).text(mask_values(text, list_values(hidden)))
     return " ".join(hide_in_file(text, is_message=True).split())[:600].rstrip(".")
