@@ -68,6 +68,12 @@ scope:
   type: list
   elements: str
   sample: [vault, logs]
+failover_hosts:
+  description: Hosts of the play that runs the failover part.
+  returned: when O(phase=check) and that part is selected
+  type: list
+  elements: str
+  sample: [localhost, vault-1, vault-b-1]
 steps:
   description: Steps to run, each with its task file.
   returned: when O(phase) is V(start) or V(end)

@@ -35,7 +35,7 @@ def moved(to, seconds):
 
 
 def interrupt(directory, **run):
-    Journal.new(directory, ["https://b-1"], TIME).save({"failover": {"to": "b"}, "run": run})
+    Journal.new(directory, ["https://b-1"], TIME).add("Plan", {}, TIME, {"failover": {"to": "b"}, "run": run})
 
 
 def prepare(part, code):

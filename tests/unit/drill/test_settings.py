@@ -68,7 +68,7 @@ def test_valid_settings(changes, scope, has_window):
         ({"monitoring_labels": {"job": "a"}}, "dr_drill_monitoring_labels"),
         ({"logs_primary": {"url": "https://a:b#1@loki"}}, "password"),
         (dr_address("https://a:b@dr"), "password"),
-        ({"vault_hosts": ["dr-1", "production"]}, "hosts from the production cluster"),
+        ({"vault_hosts": ["dr-1", "production"]}, "hosts from production"),
         ({"vault_hosts": ["unknown"]}, "vault_api_addr.*unknown"),
         *((dr_address(address), "share addresses") for address in (f"{PRODUCTION}//", "HTTPS://Vault-1.example.com.")),
     ],
