@@ -14,7 +14,7 @@ from typing import Any, NamedTuple, Optional
 from ..base.errors import ProtectionError, VaultApiError, VaultPermissionError
 from ..base.times import parse_time
 from ..offline.node import CLIENT_ADDRESS
-from ..vault import approle
+from ..vault import approle, voters
 from ..vault.client import VaultClient
 from ..vault.listing import list_keys
 from .names import AUTH_MOUNT, CANARY, KV_MOUNT, MARK, RECOVERY, RESTORE_TEST, ROLES, SNAPSHOT, get_policy_name
@@ -53,10 +53,7 @@ _VERIFY: Rules = {
     # These lookups are POST requests, but they change nothing.
     **dict.fromkeys(("sys/audit-hash/*", "sys/leases/lookup", "auth/token/lookup-accessor"), "update"),
 }
-_FAIL_OVER_TO_FOLLOWERS: Rules = {
-    **dict.fromkeys(("sys/capabilities-self", "sys/storage/raft/promote", "sys/storage/raft/demote"), "update"),
-    "sys/step-down": "update sudo",
-}
+_FAIL_OVER_TO_FOLLOWERS: Rules = {"sys/capabilities-self": "update", **voters.PERMISSIONS}
 _FAIL_OVER_TO_STOPPED: Rules = {"sys/capabilities-self": "update", "sys/storage/raft/snapshot": "read"}
 _REVIEW: dict[str, Rules] = {
     "kv2": {"metadata/*": "read"},
