@@ -327,6 +327,37 @@ def test_failures_on_hosts_stop_the_recovery_before_the_next_change(lab: Lab, tm
 
 @pytest.mark.extra
 @pytest.mark.openbao
+def test_emptied_nodes_of_an_active_site_b_vote_again(lab, tmp_path):
+    cluster = lab.cluster("active-site-b", nodes=4, awskms=False, start=False)
+    survivor, *lost, standby = cluster.nodes
+    for node in (*lost, standby):
+        config = json.loads(node.config_file.read_text())
+        config["storage"]["raft"]["retry_join_as_non_voter"] = True
+        node.config_file.write_text(json.dumps(config))
+    cluster.start()
+    cluster.initialize(shares=1, threshold=1, wait_voters=False)
+    cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
+    seeded = seed(cluster, None)
+    for node in lost:
+        cluster.client().write("sys/storage/raft/promote", server_id=node.name)
+    wait_for("the site has three voters", lambda: cluster.voters() == 3)
+    inventory = lab.inventory(cluster)
+    for node in (*lost, standby):
+        node.kill()
+    wait_for("the survivor has lost the leadership", lambda: survivor.health() != 200)
+    options = {"key_shares": cluster.keys, "auth": {"token": cluster.root_token}, "canaries": [seeded.canary]}
+    recovery = QuorumRecovery.of_cluster(cluster, inventory, tmp_path / "run", **options)
+    hosts = recovery.settings.hosts
+    names = [hosts[1].name, hosts[2].name, standby.name]
+    recovery.settings = replace(recovery.settings, hosts=hosts[:3], production=hosts, quorum_lost=names)
+
+    result = recovery.run()
+    assert result.rc == 0, result.output
+    assert cluster.voters() == 3
+
+
+@pytest.mark.extra
+@pytest.mark.openbao
 def test_promoted_non_voters_stay_voters(lab: Lab, tmp_path: Path) -> None:
     cluster = lab.cluster("second-site", nodes=4, awskms=False, start=False)
     lost, *survivors = cluster.nodes
