@@ -25,8 +25,8 @@ VENV = ROOT / ".venv" / "docs"
 
 TOP_LEVEL_PAGES = ("README.md", "CHANGELOG.md", "SECURITY.md", "CONTRIBUTING.md", "CODE_OF_CONDUCT.md", "LICENSE")
 MENU = {
-    "Runbooks": ("By symptom and by alert <runbooks/README>", "runbooks/disasters/*"),
     "Guides": ("Quick start </README>", "guides/*", "examples/rollout/README"),
+    "Runbooks": ("By symptom and by alert <runbooks/README>", "runbooks/disasters/*"),
     "Reference": ("Options of modules and roles </collection/index>", "reference/*"),
     "Project": ("Release notes </CHANGELOG>", "/SECURITY", "/CONTRIBUTING", "/CODE_OF_CONDUCT"),
 }
