@@ -20,6 +20,7 @@ APPENDIX = (
     "guides/drills",
     "guides/recovery",
     "reference/recovery-checks",
+    "guides/second-site",
     "guides/servers",
     "guides/backups",
     "reference/lost-window",
