@@ -40,6 +40,8 @@ WantedBy=sysinit.target
 _ADD_ROUTES = 'printf %s "$1" > /lib/systemd/system/lab-routes.service; systemctl enable --quiet --now lab-routes'
 _ROUTER_OPTIONS = ("--device=/dev/net/tun", "--sysctl=net.ipv4.ip_forward=1")
 _ROUTER_OPTIONS += tuple(f"--sysctl=net.ipv4.conf.{name}.rp_filter=0" for name in ("all", "default"))
+# Otherwise, a bridge takes another MAC address when a host leaves, and forgets its neighbors.
+_KEEP_ADDRESS = 'ip link set dev "$1" address "$(cat "/sys/class/net/$1/address")"\n'
 _DROP = "nft 'table ip lab { chain %s { type filter hook %s priority 0; %s drop; }; }'"
 _HEAL = "nft 'add table ip lab; delete table ip lab'"
 _NO_DELAY = """
@@ -155,5 +157,5 @@ def start_network(directory: Path, mounts: Mapping[Path, str], sockets: Path) ->
             addresses = [hosts[name]["address"] for name in NAMES[site]]
             script = "".join(f'ip neighbor replace {one} lladdr {mac_address(one)} dev "$1"\n' for one in addresses)
             network.run([ROUTER], script, device)
-            as_root("sh", "-ec", script, "sh", own.bridge)
+            as_root("sh", "-ec", _KEEP_ADDRESS + script, "sh", own.bridge)
         yield network, a, b

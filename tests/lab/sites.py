@@ -95,8 +95,8 @@ class Sites:
 
     def deploy(self) -> None:
         """Set up site B."""
-        variables = {"vault_server_group": "vault_site_b", "vault_server_unseal_keys": self.key_shares}
-        check(self.playbook("deploy_vault", self.directory / "deploy", **variables).run(timeout=1200))
+        playbook = self.playbook("deploy_vault", self.directory / "deploy", vault_server_unseal_keys=self.key_shares)
+        check(playbook.run("--limit=vault_site_b", timeout=1200))
 
     def protect(self) -> None:
         """Schedule the snapshots on both sites, and write the kit."""
