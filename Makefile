@@ -22,7 +22,7 @@ drill: setup ## run the quarterly drill on loopback and write its report, with a
 test: setup ## unit, lint, sanity, docs, integration and molecule, side by side, with a table at the end
 	@$(LAYERS)
 
-test-all: setup ## make test with the long Molecule scenarios, the tests marked extra (slow, or need Go or npm), pki and logs
+test-all: setup ## make test with the long Molecule scenarios, the tests marked extra (slow, or need Go or npm), pki, logs and sites
 	@$(LAYERS) --all
 
 unit: setup ## the quick loop: no real servers, half a minute
@@ -54,6 +54,9 @@ kubernetes: setup ## recoveries, faults and manifests on a real Kubernetes node,
 
 logs: setup ## the log pipeline with real OpenSearch, Elasticsearch and S3, a simulated Loki, and the Fluent Bit in FLUENT_BIT_BIN or on PATH
 	@$(LAYERS) logs
+
+sites: setup ## failover and failback between two sites of three hosts with systemd, on OpenBao and on Vault, which takes root or sudo
+	@$(LAYERS) sites sites-vault
 
 compat: setup ## backup, recovery and upgrades on five versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m compat $(ONLY)
@@ -101,4 +104,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test test-all unit unit-all lint sanity integration molecule pki month kubernetes logs compat matrix bench docs runbooks pictures dist release format setup lock clean
+.PHONY: help demo drill test test-all unit unit-all lint sanity integration molecule pki month kubernetes logs sites compat matrix bench docs runbooks pictures dist release format setup lock clean

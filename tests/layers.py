@@ -111,6 +111,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "month": lambda: [[*PYTEST, "--verbose", "--capture=no", "tests/month"]],
     "kubernetes": lambda: [[*PYTEST, "--verbose", "tests/k8s"]],
     "logs": lambda: [[*PYTEST, "--verbose", "--numprocesses=3", "--dist=loadfile", "-rsP", "tests/logs"]],
+    **dict.fromkeys(("sites", "sites-vault"), lambda: [[*PYTEST, "--verbose", "-rsP", "tests/sites"]]),
     "bench": lambda: [[PYTHON, "-m", "benchmarks"]],
 }
 
@@ -123,6 +124,8 @@ SERVERS = {
     "molecule-vault": "vault",
     "pki": "openbao",
     "kubernetes": "openbao",
+    "sites": "openbao",
+    "sites-vault": "vault",
     "bench": "vault",
 }
 """Server that each layer uses, see `lab.binaries.server`."""
@@ -160,7 +163,7 @@ ALL_LANES: list[list[str]] = [
     ["molecule-vault", "molecule"],
     ["unit-all", "integration-vault", "integration-extra"],
     ["lint", "integration-extra-vault"],
-    ["sanity", "docs"],
+    ["sanity", "docs", "sites", "sites-vault"],
 ]
 LOW_PRIORITY = {"lint", "sanity"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
@@ -168,7 +171,7 @@ NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 1
 PYTEST_LAYERS = {
     *("unit-1", "unit-2", "unit-all"),
     *("integration", "integration-vault", "integration-extra", "integration-extra-vault"),
-    *("drills", "pki", "month", "kubernetes", "logs"),
+    *("drills", "pki", "month", "kubernetes", "logs", "sites", "sites-vault"),
 }
 
 

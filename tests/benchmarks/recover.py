@@ -25,7 +25,7 @@ import statistics
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
@@ -68,8 +68,13 @@ class Timing:
 
 def read_election_seconds(cluster: VaultCluster) -> float:
     """Return how long the initialized node waited for its first election, from its log."""
-    for node in cluster.nodes:
-        log, initialized, _rest = node.log_file.read_text(errors="replace").partition("security barrier initialized")
+    return parse_election_seconds(node.log_file.read_text(errors="replace") for node in cluster.nodes)
+
+
+def parse_election_seconds(logs: Iterable[str]) -> float:
+    """Return the same from the text of each node's log."""
+    for text in logs:
+        log, initialized, _rest = text.partition("security barrier initialized")
         times = [
             datetime.fromisoformat(line.split()[0])
             for line in log.splitlines()

@@ -1,0 +1,131 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run fail_over_vault and fail_back_vault on the two sites, for the tests and the benchmark."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import shutil
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+from .estate import SECRET
+from .operator_shell import create_home, type_command
+from .playbook import Finished, Playbook
+from .processes import LabError, wait_for
+from .site_network import NAMES
+from .sites import KIT_PASSWORD, Sites, select_server, start_sites
+
+PLAYBOOKS = {"b": "fail_over_vault", "a": "fail_back_vault"}
+"""The playbook that makes each site active."""
+CONFIRMATION = "Type site-"
+TIMEOUT = 900.0
+
+
+@contextmanager
+def protected_sites(product: str | None, *, auto_unseal: bool) -> Iterator[Sites]:
+    """Yield both sites, deployed, protected and saved. If LAB_SITES is set, use the sites that are held there."""
+    if held := os.environ.get("LAB_SITES"):
+        yield Sites(Path(held))
+        return
+    select_server(product)
+    with (
+        tempfile.TemporaryDirectory(prefix="custodes-sites-") as directory,
+        start_sites(Path(directory, "sites"), auto_unseal=auto_unseal) as sites,
+    ):
+        sites.deploy()
+        sites.protect()
+        sites.save()
+        yield sites
+
+
+def switch(sites: Sites, to: str, directory: Path, **variables: Any) -> Playbook:
+    """Return the playbook that makes a site active without a question."""
+    defaults = {
+        "vault_failover_confirm": f"site-{to}",
+        "vault_failover_directory": str(directory),
+        "vault_recovery_key_shares": sites.key_shares,
+        "vault_recovery_canaries": [SECRET],
+    }
+    return sites.playbook(PLAYBOOKS[to], directory, **{**defaults, **variables})
+
+
+def switch_from_kit(sites: Sites, to: str, home: Path, **variables: Any) -> tuple[Finished, list[str]]:
+    """Run the kit's playbook on a terminal, without the collection or a token. Also return the questions."""
+    environment, kit = create_home(home, has_collection=False), home / "kit"
+    if not kit.exists():
+        shutil.copytree(sites.kit, kit)
+    command = f"ansible-playbook {PLAYBOOKS[to].replace('_', '-')}.yml -e {shlex.quote(json.dumps(variables))}"
+    answers = {
+        "Vault password": KIT_PASSWORD,
+        CONFIRMATION: f"site-{to}",
+        **({"key shares": " ".join(sites.key_shares)} if sites.key_shares else {}),
+    }
+    run = type_command(command, kit, environment, answers, timeout=TIMEOUT)
+    return Finished(run.rc, run.output, kit / "vault-failover"), run.asked
+
+
+def run_with_kills(playbook: Playbook) -> tuple[Finished, list[tuple[str, str]]]:
+    """Kill the controller whenever the journal shows a new step, and run the same command again, until it ends.
+
+    Return the last run, and the finished and the requested step at each kill. The journal is polled, so a step that
+    lasts only milliseconds can pass without a kill.
+    """
+    kills: list[tuple[str, str]] = []
+    seen = {None, _read_step(playbook.directory)}
+    while True:
+        run, deadline = playbook.start(), time.monotonic() + TIMEOUT
+        while _read_step(playbook.directory) in seen and not run.has_ended and time.monotonic() < deadline:
+            time.sleep(0.005)
+        if (step := _read_step(playbook.directory)) is None or step in seen or run.has_ended:
+            return run.finish(1), kills
+        run.kill_all()
+        kills.append(step)
+        seen.add(step)
+        print(f"killed after {step[0] or 'the start'}{f', in {step[1]}' if step[1] else ''}", flush=True)
+
+
+def _read_step(directory: Path) -> tuple[str, str] | None:
+    with suppress(FileNotFoundError):
+        content = json.loads((directory / "journal.json").read_text())
+        run = content.get("state", content).get("run") or {}
+        return run.get("step") or "", (run.get("request") or {}).get("step") or ""
+    return None
+
+
+def list_snapshots(sites: Sites, site: str) -> set[str]:
+    """Return the names of the snapshots in the store that a node of this site has served."""
+    urls = {f"https://{sites.network.hosts[host]['address']}:8200" for host in NAMES[site]}
+    manifests = [json.loads(sites.read_object(key)) for key in sites.list_objects() if key.endswith("Z.snap.json")]
+    return {manifest["name"] for manifest in manifests if manifest.get("node") in urls}
+
+
+def take_snapshot(sites: Sites, site: str) -> str:
+    """Run the snapshot unit on the active site, as its timer would, and return the name of the new snapshot."""
+    before = list_snapshots(sites, site)
+    sites.network.run([sites.wait_leader(site)], "systemctl start custodes-snapshot.service")
+    if not (new := list_snapshots(sites, site) - before):
+        raise LabError(f"The snapshot unit of site {site} has stored no snapshot.")
+    return max(new)
+
+
+def bring_up_to_date(sites: Sites) -> None:
+    """Wait until site B has all writes so far. On Vault, run the units of both sites, as their timers would."""
+    if sites.follows:
+        index = sites.ask(sites.wait_leader("a"), "sys/leader")["raft_committed_index"]
+        for host in NAMES["b"]:
+            wait_for(
+                f"{host} has applied index {index}",
+                lambda host=host: sites.ask(host, "sys/leader").get("raft_applied_index", 0) >= index,
+                TIMEOUT,
+            )
+    else:
+        script = 'systemctl start custodes-standby.service; test -e "/var/lib/custodes-standby/$1"'
+        sites.network.run(NAMES["b"], script, take_snapshot(sites, "a"))
