@@ -26,7 +26,10 @@ from unittest import mock
 
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import ENTRY_POINTS
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import (
+    ENTRY_POINTS,
+    SITE_ENTRY_POINTS,
+)
 
 from .binaries import vault_binary
 from .debian import debian_program
@@ -178,7 +181,9 @@ def _check_playbook(arguments: Sequence[str]) -> Iterator[str]:
         for argument in arguments
         if argument.startswith(COLLECTION)
     ]
-    playbooks += [f"playbooks/{entry.playbook}.yml" for entry in ENTRY_POINTS if entry.file in arguments]
+    playbooks += [
+        f"playbooks/{entry.playbook}.yml" for entry in (*ENTRY_POINTS, *SITE_ENTRY_POINTS) if entry.file in arguments
+    ]
     playbooks += [str(file.relative_to(ROOT)) for file in ROOT.glob("docs/examples/*/*.yml") if file.name in arguments]
     if not playbooks:
         yield "no playbook is named by its qualified name, or by its name in a recovery kit or an example"
