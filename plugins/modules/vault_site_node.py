@@ -36,7 +36,7 @@ options:
     elements: str
     default: []
     choices: [inspect, record, stop, start, set_aside, promote, fence, block_clients, unblock_clients, export_staged,
-      export_last, back_up]
+      export_last, start_agent]
   record:
     description: Fields that V(record) merges into C(/etc/custodes/site.json).
     type: dict

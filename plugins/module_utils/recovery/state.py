@@ -92,6 +92,7 @@ class Step(Enum):
     LAST_SNAPSHOT = 3, "last_snapshot"
     FENCE = 3, "fence"
     PROMOTE_COPY = 4, "promote_copy"
+    EMPTY_FOLLOWERS = 4, "empty_followers"
     JOIN_TARGET = 4, "join_target"
     MOVE_VOTES = 4, "move_votes"
     RUN_COMMAND = 7, "run_command"

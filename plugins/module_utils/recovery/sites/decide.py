@@ -71,6 +71,8 @@ def _take_over(state: State) -> Iterator[Step]:
     moves_first = plan["follows"] and not plan["promotes"]
     if plan["promotes"]:
         yield Step.PROMOTE_COPY
+    if not plan["record"]["complete"]:
+        yield Step.EMPTY_FOLLOWERS
     yield Step.JOIN_TARGET
     if moves_first:
         yield Step.MOVE_VOTES

@@ -34,7 +34,7 @@ from .seal import check_seal
 
 ACTIONS = (
     *("inspect", "record", "stop", "start", "set_aside", "promote", "fence"),
-    *("block_clients", "unblock_clients", "export_staged", "export_last", "back_up"),
+    *("block_clients", "unblock_clients", "export_staged", "export_last", "start_agent"),
 )
 _HOLD_TEXT = """\
 # Managed by custodes.security_dr: this site is a standby. A second cluster would revoke the leases of the active one.
@@ -224,9 +224,10 @@ class SiteNode:
             self.result["files"] = export.export_last(self.options, self.options["uid"])
         return True
 
-    def back_up(self) -> bool:
-        """Start the snapshot agent, if the host has one."""
-        return self.writes and not self.run(["systemctl", "start", "--no-block", "custodes-snapshot.service"])[0]
+    def start_agent(self) -> bool:
+        """Let the snapshot agent act on the record now, if the host has one."""
+        units = ("custodes-standby.service", "custodes-snapshot.service") if self.writes else ()
+        return 0 in [self.run(["systemctl", "start", "--no-block", unit])[0] for unit in units]
 
 
 def _split(address: str) -> tuple[str, int]:

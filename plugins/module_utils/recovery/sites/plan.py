@@ -234,6 +234,7 @@ def describe(plan: SitePlan, to: str, age: str) -> list[str]:
         *fence,
         (plan["restores"], f"restore {source} on {site}"),
         (plan["promotes"], f"restart the node of {site} that has the most advanced copy as the leader"),
+        (plan["promotes"], "set the copies of the other nodes aside, and let them join it"),
         (plan["follows"], f"make the nodes of {site} the only voters"),
         (True, "read the canaries, run vault_failover_command if it is set, and write the record"),
     ]

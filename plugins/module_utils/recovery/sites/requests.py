@@ -31,6 +31,11 @@ def save_facts(context: Context, facts: Failover) -> None:
     context.save({"failover": {**get_facts(context), **facts}})
 
 
+def get_timestamp() -> str:
+    """Return the time for the name of a directory."""
+    return f"{datetime.now(timezone.utc):%Y%m%dT%H%M%SZ}"
+
+
 def get_target(context: Context) -> list[str]:
     """Return the hosts of the target site."""
     return list(context.run["hosts"].values())
@@ -154,7 +159,7 @@ def fence(context: Context) -> list[Operation]:
         blocked = sorted({*plan["record"]["blocked"], *plan["to_block"]})
         changes: SiteRecord = {"complete": False, "outdated": others, "blocked": blocked}
         _change_record(context, {**changes, "active": context.settings.failover_to})
-    stops = [on(context, host, ["record", "stop", "unblock_clients"]) for host in plan["to_stop"]]
+    stops = [on(context, host, ["record", "stop", "unblock_clients", "start_agent"]) for host in plan["to_stop"]]
     if plan["record"]["complete"]:
         return stops
     # A promoted node has forgotten the Raft addresses of the old site.
@@ -177,6 +182,19 @@ def fence(context: Context) -> list[Operation]:
         )
         for host in target
     ]
+
+
+def empty_followers(context: Context) -> list[Operation]:
+    """Ask the nodes that still follow the old site to set their copy aside, so that they can join the promoted node."""
+    plan, reports = get_plan(context), context.run["site_reports"]
+    ids = {reports[host]["node_id"] for host in get_target(context)}
+    hosts = [
+        host
+        for host in get_target(context)
+        if host not in (plan["leader"], *plan["to_reset"])
+        and any(not peer["non_voter"] and peer["id"] not in ids for peer in reports[host]["peers"])
+    ]
+    return [on(context, host, ["stop", "set_aside", "start"], timestamp=get_timestamp()) for host in hosts]
 
 
 def block_clients(context: Context) -> list[Operation]:
@@ -205,16 +223,21 @@ def mark_sites(context: Context) -> list[Operation]:
     _change_record(context, {"active": context.settings.failover_to, "complete": True, "outdated": outdated})
     return [
         *(
-            on(context, host, ["set_aside" if host in emptied else None, "record"], timestamp=facts["timestamp"])
+            on(
+                context,
+                host,
+                ["set_aside" if host in emptied else None, "record", "start_agent"],
+                timestamp=facts["timestamp"],
+            )
             for host in others
         ),
-        *(on(context, host, ["record", "back_up"]) for host in get_target(context)),
+        *(on(context, host, ["record", "start_agent"]) for host in get_target(context)),
     ]
 
 
 def roll_back(context: Context) -> list[Operation]:
     """Ask to let the clients back into the old site, and to make the target site an empty standby again."""
-    timestamp = f"{datetime.now(timezone.utc):%Y%m%dT%H%M%SZ}-unused"
+    timestamp = get_timestamp()
     return [
         *(on(context, host, ["unblock_clients"]) for host in _get_others(context)),
         *(on(context, host, ["stop", "set_aside"], timestamp=timestamp) for host in get_target(context)),

@@ -18,13 +18,13 @@ from typing import Any, cast
 
 from ...backup.description import describe as describe_snapshot
 from ...backup.download import SNAPSHOT_API, take_snapshot
-from ...base.errors import CustodesError, RecoveryError, SnapshotError, VaultError, VaultPermissionError
+from ...base.errors import RecoveryError, SnapshotError, VaultPermissionError
 from ...base.files import write_json
 from ...base.paths import make_directory, remove_file
 from ...base.redaction import Redactor
 from ...base.text import shorten_output
 from ...snapshot.manifest import Manifest, manifest_path
-from ...vault import auth, operator, voters
+from ...vault import auth, voters
 from ...vault.client import VaultClient
 from ...vault.cluster import read_cluster, wait_for
 from ...vault.health import NodeHealth, read_autopilot, read_health
@@ -173,7 +173,7 @@ def _check_leader(context: Context) -> bool:
     healthy = [server["id"] for server in state["servers"] if server["healthy"]]
     sealed = [one.url for one in read_cluster(context.pollers(context.nodes)).nodes if one.sealed]
     behind = [host for host in running if ids[host] not in healthy and get_urls(context, [host])[0] not in sealed]
-    if behind and not get_facts(context):
+    if behind and found["record"]["complete"] and not get_facts(context):
         raise RecoveryError(
             f"Cannot move the votes: autopilot does not report {', '.join(behind)} as healthy. Wait until these nodes "
             "follow the leader. If they cannot, and you accept the loss of writes, stop the other site first."
@@ -238,7 +238,7 @@ def confirm(context: Context) -> None:
         "lost": sorted({*earlier.get("lost", ()), *found["to_block"]}),
         "returned": sorted({*earlier.get("returned", ()), *found["returned"]}),
         "moves": earlier.get("moves") or not found["settled"],
-        "timestamp": earlier.get("timestamp") or f"{datetime.now(timezone.utc):%Y%m%dT%H%M%SZ}",
+        "timestamp": earlier.get("timestamp") or requests.get_timestamp(),
         "checks": checks,
     }
     if found["restores"]:
@@ -328,7 +328,8 @@ def note_last_snapshot(context: Context) -> None:
 def request_promotion(context: Context) -> list[Operation]:
     """Ask the node with the most advanced copy to restart as the only voter.
 
-    With three voters, two nodes that are behind could elect each other. The others keep running, and follow it.
+    Of three voters, two that are behind could elect each other. And with any peer, even a non-voter, the node waits
+    15 to 30 seconds before its first election. The other nodes serve reads until it leads.
     """
     reports, ids = context.run["site_reports"], _get_node_ids(context)
     hosts = [host for host in ids if reports[host]["peers"] and host not in get_plan(context)["to_reset"]]
@@ -345,10 +346,8 @@ def request_promotion(context: Context) -> list[Operation]:
     best = get_facts(context).get("promoted") or max(hosts, key=indexes.__getitem__)
     save_facts(context, {"promoted": best})
     context.record("Choose the most advanced copy", node=best, indexes=[f"{host}={indexes[host][0]}" for host in hosts])
-    peers = [
-        {**peer, "non_voter": peer["id"] != ids[best]} for peer in reports[best]["peers"] if peer["id"] in ids.values()
-    ]
-    if all(peer["non_voter"] for peer in peers):
+    peers = [{**peer, "non_voter": False} for peer in reports[best]["peers"] if peer["id"] == ids[best]]
+    if not peers:
         raise RecoveryError(f"Cannot promote {best}: its node ID '{ids[best]}' is not in its Raft configuration.")
     return [requests.on(context, best, ["promote"], peers=peers)]
 
@@ -359,7 +358,7 @@ def _unseal(context: Context, urls: list[str]) -> None:
 
 
 def note_promotion(context: Context) -> None:
-    """Wait for the new leader, and let the other nodes vote as soon as autopilot allows it."""
+    """Wait for the new leader."""
     require("restart that node as the leader")(context)
     timeout, urls = context.settings.wait_timeout, get_urls(context, [one["item"]["host"] for one in context.answers])
     if urls:
@@ -369,11 +368,6 @@ def note_promotion(context: Context) -> None:
     leader = context.pollers(context.nodes)[0].for_listed_leader([*urls, *context.nodes], timeout)
     get_plan(context)["leader"] = context.run["hosts"][leader.connection.url]
     context.record("The new site accepts writes")
-    # The step MOVE_VOTES repeats this, and reports a failure.
-    with suppress(CustodesError), auth.session(leader.connection, context.settings.login) as client:
-        for node_id in _get_node_ids(context).values():
-            with suppress(VaultError):
-                operator.promote(client, [node_id], 0)
 
 
 def join_target(context: Context) -> None:
@@ -478,6 +472,7 @@ STEPS: Mapping[Step, Callable[[Context], None]] = {
     Step.BLOCK_CLIENTS: require("block the clients on the standby nodes"),
     Step.LAST_SNAPSHOT: note_last_snapshot,
     Step.PROMOTE_COPY: note_promotion,
+    Step.EMPTY_FOLLOWERS: require("empty the other nodes, so that they can join"),
     Step.JOIN_TARGET: join_target,
     Step.MOVE_VOTES: move_votes,
     Step.RUN_COMMAND: run_command,
@@ -496,6 +491,7 @@ ON_SITES: Mapping[Step, tuple[str, Callable[[Context], list[Operation]]]] = {
     Step.BLOCK_CLIENTS: ("Block the clients on the standby nodes", requests.block_clients),
     Step.LAST_SNAPSHOT: ("Block the clients on the leader, and take the last snapshot", requests.last_snapshot),
     Step.PROMOTE_COPY: ("Restart the most advanced node as the leader", request_promotion),
+    Step.EMPTY_FOLLOWERS: ("Set the copies of the other nodes aside", requests.empty_followers),
     Step.MARK_SITES: ("Record the active site", requests.mark_sites),
     Step.ROLL_BACK: ("Return to the old site", requests.roll_back),
 }
