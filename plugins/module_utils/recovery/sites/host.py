@@ -41,7 +41,7 @@ _HOLD_TEXT = """\
 [Unit]
 AssertPathExists=!{path}
 """
-_STOP_SECONDS, _OPEN_SECONDS, _PROBE_SECONDS = 60.0, 10.0, 1.5
+_STOP_SECONDS, _OPEN_SECONDS, _PROBE_SECONDS = 60.0, 10.0, 1.0
 
 
 class SiteNode:

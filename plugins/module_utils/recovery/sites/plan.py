@@ -225,17 +225,19 @@ def describe(plan: SitePlan, to: str, age: str) -> list[str]:
         (stops, f"stop and disable the server on {stops}"),
         (plan["to_block"], f"block {', '.join(plan['to_block'])} on {site} with nftables, until the failback"),
     ]
-    source = f"{staged['name']} from {staged['host']}, which is {age} old" if staged else "the snapshot"
+    source = f"{staged['name']} ({age} old, staged on {staged['host']})" if staged else "the snapshot"
+    start = f"start the server on {', '.join(plan['to_start'])}"
     steps = [
         (plan["to_reset"], f"set the outdated data aside on {', '.join(plan['to_reset'])}, and stop blocking them"),
-        (plan["to_start"], f"start the server on {', '.join(plan['to_start'])}"),
+        (plan["planned"] and plan["to_start"], start),
         (plan["hands_over"], f"check {site} with a trial snapshot, and prepare the restore"),
         (plan["hands_over"], f"block the clients of {old_site}, and take a last snapshot"),
         *fence,
+        (not plan["planned"] and plan["to_start"], start),
         (plan["restores"], f"restore {source} on {site}"),
         (plan["promotes"], f"restart the node of {site} that has the most advanced copy as the leader"),
         (plan["promotes"], "set the copies of the other nodes aside, and let them join it"),
-        (plan["follows"], f"make the nodes of {site} the only voters"),
+        (plan["follows"], f"ensure that only the nodes of {site} vote"),
         (True, "read the canaries, run vault_failover_command if it is set, and write the record"),
     ]
     kind = "It is already active." if plan["settled"] else "PLANNED: no acknowledged write is lost."

@@ -104,7 +104,6 @@ def inspect(context: Context) -> list[Operation]:
     old = [{"host": host.name, "url": host.url} for host in settings.production if host.name not in target]
     common = {"discover": True, "holder": context.run["holder"], "force_unlock": settings.force_unlock}
     own = {"old_nodes": old, "ca_certificates": read_ca(context)}
-    # The hosts that may be unreachable come first, because Ansible works on only five at a time.
     return [
         *(on(context, one["host"], ["inspect"], lost=one["host"] in settings.failover_lost, **common) for one in old),
         *(on(context, host, ["inspect"], **common, **own) for host in target),

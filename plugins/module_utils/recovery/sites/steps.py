@@ -37,7 +37,7 @@ from ..page import REDUNDANCY_STEP
 from ..planner import archive_keys
 from ..report import duration
 from ..requirements import login_problems
-from ..settings import needs_age_key
+from ..settings import Host, needs_age_key
 from ..state import NEW_NODES, Failover, Operation, SitePlan, Step
 from ..steps import prepare, verify
 from ..steps.hosts import list_problems
@@ -82,12 +82,15 @@ def lock(context: Context) -> None:
 
 
 def _observe(context: Context) -> list[Member]:
-    def read(url: str) -> NodeHealth:
-        return read_health(VaultClient(replace(context.connection(url), retries=0, connect_timeout=1.5, timeout=5.0)))
+    def read(host: Host) -> NodeHealth:
+        # Every second without an answer from a lost host is a second of the outage.
+        seconds = 0.5 if host.name in context.settings.failover_lost and reports[host.name].get("error") else 3.0
+        connection = replace(context.connection(host.url), retries=0, connect_timeout=seconds, timeout=5.0)
+        return read_health(VaultClient(connection))
 
     hosts, reports = context.settings.production, context.run["site_reports"]
     with ThreadPoolExecutor(16) as pool:
-        healths = list(pool.map(read, (host.url for host in hosts)))
+        healths = list(pool.map(read, hosts))
     return [
         Member(
             host.name,
@@ -305,6 +308,12 @@ def choose(context: Context) -> None:
     context.run["origin_urls"] = []
 
 
+def plan_restore(context: Context) -> None:
+    """Run the preflight of the recovery. A planned change omits its plan, which would announce the loss of writes."""
+    quiet = replace(context.terminal, say=lambda _text: None)
+    prepare.plan(replace(context, terminal=quiet) if get_plan(context)["planned"] else context)
+
+
 def note_last_snapshot(context: Context) -> None:
     """Verify the last snapshot, and let it replace the trial snapshot. From here on, the old site stops."""
     require("block the clients, and take the last snapshot")(context)
@@ -469,6 +478,7 @@ STEPS: Mapping[Step, Callable[[Context], None]] = {
     Step.FENCE: note_fence,
     Step.CHOOSE: choose,
     Step.LOCK: lock,
+    Step.PLAN: plan_restore,
     Step.BLOCK_CLIENTS: require("block the clients on the standby nodes"),
     Step.LAST_SNAPSHOT: note_last_snapshot,
     Step.PROMOTE_COPY: note_promotion,
