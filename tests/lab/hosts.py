@@ -174,7 +174,7 @@ class Hosts:
         for name in self._names:
             self.hosts.append(self._create(name, image, self._options))
         for host in self.hosts:
-            wait_booted(host)
+            _wait_booted(host)
 
     def stop(self) -> None:
         """Remove the hosts and their network."""
@@ -195,7 +195,7 @@ class Hosts:
     def add(self, name: str, options: Sequence[str]) -> Host:
         """Start a further host with its own options of `podman run`. Raises LabError."""
         self.hosts.append(host := self._create(name, host_image(), options))
-        wait_booted(host)
+        _wait_booted(host)
         return host
 
     def connect(self, container: str, address: str) -> None:
@@ -251,9 +251,14 @@ def mac_address(address: str) -> str:
     return f"02:00:{ipaddress.ip_address(address).packed.hex(':')}"
 
 
-def wait_booted(host: Host) -> None:
+def _wait_booted(host: Host) -> None:
     """Wait for systemd and ssh on a host that has just started. Raises LabError."""
     wait_for(f"systemd has started {host.name}", partial(_finish_boot, host), 180)
+    wait_ssh(host)
+
+
+def wait_ssh(host: Host) -> None:
+    """Wait until the host accepts ssh connections. Raises LabError."""
     wait_for(f"{host.name} answers ssh", partial(_answers, host.address, 22))
 
 

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from . import estate
-from .hosts import Host, Hosts, as_root, mac_address, podman, wait_booted
+from .hosts import Host, Hosts, as_root, mac_address, podman, wait_ssh
 
 NAMES = {"a": estate.NODES, "b": ("dr-1", "dr-2", "dr-3")}
 ROUTER = "router"
@@ -101,8 +101,9 @@ class Network:
         hosts = [Host(**self.hosts[name]) for name in NAMES[site] if name not in running]
         for host in hosts:
             podman("start", host.container)
+        # A unit may fail, such as the snapshot of a site that is no longer active.
         for host in hosts:
-            wait_booted(host)
+            wait_ssh(host)
 
     def partition(self) -> None:
         """Drop all packets between the sites. The controller still reaches both."""
