@@ -79,5 +79,5 @@ def test_drill_refuses_an_unplanned_failover(sites, drill, tmp_path):
     sites.network.run(NAMES["a"], "systemctl stop secrets")
     finished = drill.run(timeout=TIMEOUT)
     assert finished.rc != 0
-    assert read_part(tmp_path)["measurements"]["failover_verdict"] == "failed", finished.output
+    assert read_part(tmp_path)["measurements"] == {"failover_verdict": "failed"}, finished.output
     assert (sites.find_leader("b"), (tmp_path / "moves").exists()) == (None, False)

@@ -78,6 +78,9 @@ def _record_move(part: RunningPart, step: Step, outcome: Json) -> None:
         advice = f" {_NOT_BACK}" if step.code is Code.FAIL_BACK else ""
         reason = f"The {name} failed: {result_from_failure(outcome)['failure_reason']}{advice}"
         part.record({"failure_reason": reason, "measurements": {f"{name}_verdict": FAILED}})
+        # Only the failover's own errors have a type. Another task may fail after the move.
+        if step.code is Code.FAIL_OVER and "error_type" in outcome:
+            part.progress.has_stayed = not _read_unfinished(part)
     elif step.code is Code.FINISH_FAILOVER:
         part.record({"deviations": ["The drill finished the failed failover, so that it could fail back."]})
     elif not record:
@@ -85,6 +88,8 @@ def _record_move(part: RunningPart, step: Step, outcome: Json) -> None:
         if step.code is Code.FAIL_OVER:
             part.record({"failure_reason": "The failover had nothing to do, because site B was already active."})
     else:
+        if "failure_reason" in part.result:
+            part.record({"failure_reason": "The drill then returned to site A, so there is nothing to resume."})
         seconds, canaries = record["rto_seconds"], record["secrets"]
         verdict = PASSED if seconds <= part.settings.failover_objective else FAILED
         readable = sum(bool(canary["readable"]) for canary in canaries)

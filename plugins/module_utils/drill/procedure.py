@@ -124,6 +124,7 @@ class Progress:
         has_leftovers: whether a killed drill may have left data on the DR cluster.
         drill_clusters: the IDs of the clusters that a drill has created on the DR hosts.
         wipes: whether all data on the DR hosts belongs to those clusters.
+        has_stayed: whether the failover was refused or rolled back, so that site A is still active.
     """
 
     drill_id: str
@@ -141,6 +142,7 @@ class Progress:
     drill_clusters: list[str] = field(default_factory=list)
     wipes: bool = False
     wipe_problems: list[str] = field(default_factory=list)
+    has_stayed: bool = False
 
 
 def decide(part: str, settings: Settings, progress: Progress) -> list[Step]:
@@ -221,7 +223,7 @@ def _cleanup(part: str, settings: Settings, progress: Progress) -> Iterator[Step
             yield Step(Code.WIPE, "wipe")
         # With an earlier unlock, another controller's drill could find the copy, or lose its data to this cleanup.
         yield Step(Code.UNLOCK, "unlock")
-    if part == "failover" and Code.CHECK_SITES.name in progress.done:
+    if part == "failover" and Code.CHECK_SITES.name in progress.done and not progress.has_stayed:
         yield from (Step(Code.FINISH_FAILOVER, "failover"), Step(Code.FAIL_BACK, "failover"))
 
 

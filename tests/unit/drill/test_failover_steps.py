@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report, steps
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step, decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
@@ -78,6 +78,19 @@ def test_finishes_only_a_failover_that_failed_halfway(part, tmp_path):
     assert (move["is_due"], move["options"].get("command")) == (True, None)
     interrupt(tmp_path, command_problem="failed with status 1")
     assert prepare(part, Code.FINISH_FAILOVER)["options"]["command"] == ""
+
+
+@pytest.mark.parametrize(
+    ("outcome", "is_halfway", "returns"),
+    [({"error_type": "RecoveryError"}, False, False), ({"error_type": "RecoveryError"}, True, True), ({}, False, True)],
+)
+def test_fails_back_unless_the_failover_has_changed_nothing(part, tmp_path, outcome, is_halfway, returns):
+    steps.run(part, Step(Code.CHECK_SITES), sites(record=INITIAL))
+    if is_halfway:
+        interrupt(tmp_path)
+    steps.run(part, Step(Code.FAIL_OVER), {**FAILURE, **outcome})
+    part.progress.ended = True
+    assert bool(decide("failover", part.settings, part.progress)) == returns
 
 
 @pytest.mark.parametrize(
