@@ -60,7 +60,9 @@ class ActionModule(vault_recovery_request.ActionModule):
             options["token"] = _log_in(args["options"], options["url"], variables)
         given = {**args["host"], **options}
         given = {name: value for name, value in given.items() if value not in (None, "")}
-        result: dict[str, Any] = self._execute_module("custodes.security_dr.vault_site_node", given, task_vars=variables)
+        result: dict[str, Any] = self._execute_module(
+            "custodes.security_dr.vault_site_node", given, task_vars=variables
+        )
         if files := result.get("files"):
             try:
                 for file in files:

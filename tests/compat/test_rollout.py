@@ -157,7 +157,8 @@ class Operator:
         name = "custodes-restore-test"
         restore = create_approle(client, name, name, read_policy(name))
         client.write(f"auth/approle/role/{name}", role_id=name, secret_id_bound_cidrs="192.0.2.1/32")
-        policy = re.findall(r"(?s)```hcl\n(.*?)```", MONITORING_GUIDE.read_text().partition("## The Vault canary")[2])[0]
+        section = MONITORING_GUIDE.read_text().partition("## The Vault canary")[2]
+        policy = re.findall(r"(?s)```hcl\n(.*?)```", section)[0]
         canary = create_approle(client, "custodes-canary", "custodes-canary", policy)
         self.secrets |= {
             "vaulted_kit_password": "kit",

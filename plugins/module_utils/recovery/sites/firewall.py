@@ -74,7 +74,7 @@ def _format_table(table: str, chains: Mapping[str, Sequence[str]]) -> str:
 
 
 def set_fence(run: Run, addresses: Sequence[str], service: str) -> None:
-    """Block these IP addresses in both directions, also after a reboot, and verify it. None lifts the fence.
+    """Block these IP addresses in both directions, also after a reboot, and verify it. An empty list lifts it.
 
     Raises:
         RecoveryError, FileError: the fence is not in the requested state.
@@ -103,9 +103,13 @@ def set_fence(run: Run, addresses: Sequence[str], service: str) -> None:
         raise RecoveryError(f"The table {FENCE} is loaded, but packets still leave for {', '.join(open_addresses)}")
 
 
+def _open_socket(address: str) -> socket.socket:
+    return socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM)
+
+
 def _can_send(address: str) -> bool:
     """Return whether a packet leaves this host. Unlike a connection, this distinguishes a fence from a dead host."""
-    with suppress(OSError), socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as one:
+    with suppress(OSError), _open_socket(address) as one:
         # Port 9 is the discard service.
         one.sendto(b"", (address, 9))
         return True
@@ -114,7 +118,7 @@ def _can_send(address: str) -> bool:
 
 def is_own(address: str) -> bool:
     """Return whether this host has the IP address."""
-    with suppress(OSError), socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as one:
+    with suppress(OSError), _open_socket(address) as one:
         # Connecting sends nothing. It only chooses the source address, which for a local address is that address.
         one.connect((address, 9))
         return bool(one.getsockname()[0] == address or ipaddress.ip_address(address).is_loopback)

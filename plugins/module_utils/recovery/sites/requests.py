@@ -41,6 +41,11 @@ def get_target(context: Context) -> list[str]:
     return list(context.run["hosts"].values())
 
 
+def get_node_ids(context: Context) -> dict[str, str]:
+    """Return the Raft node ID of each host of the target site."""
+    return {host: context.run["site_reports"][host]["node_id"] for host in get_target(context)}
+
+
 def get_urls(context: Context, hosts: Iterable[str]) -> list[str]:
     """Return the API addresses of these hosts."""
     urls = {host.name: host.url for host in context.settings.production}
@@ -186,7 +191,7 @@ def fence(context: Context) -> list[Operation]:
 def empty_followers(context: Context) -> list[Operation]:
     """Ask the nodes that still follow the old site to set their copy aside, so that they can join the promoted node."""
     plan, reports = get_plan(context), context.run["site_reports"]
-    ids = {reports[host]["node_id"] for host in get_target(context)}
+    ids = get_node_ids(context).values()
     hosts = [
         host
         for host in get_target(context)
