@@ -11,8 +11,9 @@ delayed   killed, with a simulated round trip of 40 ms between the sites (OpenBa
 large     killed, with 512 MiB of data (OpenBao)
 
 The servers have their default timings, and each playbook opens new ssh connections. The failover starts as soon as site
-A is off, so the longest pause includes no time for a decision. The recovery starts with running, empty servers. Its
-ratio counts the mean wait for the first election on both sides, like benchmarks.recover.
+A is off, so the longest pause includes no time for a decision. Vault loses every write since its staged snapshot, which
+is taken just before the client starts. The recovery starts with running, empty servers, and like the failover, it waits
+for the lost site to time out. The ratio counts the mean wait for the first election, like benchmarks.recover.
 """
 
 from __future__ import annotations
