@@ -5,12 +5,12 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Mapping
 from typing import Any, TypedDict
 
 from ..base.errors import ConfigError, FileError
+from ..base.untrusted import load_json
 from .sites import GROUPS, RECORD_FILE, SiteRecord, check_record, choose_newest, get_other, must_stay_stopped
 
 _ANSWER = re.compile(r"@server ([^\n]*)\n(?:@record(.*))?@end", re.DOTALL)
@@ -122,7 +122,7 @@ def _read_records(texts: Mapping[str, str | None]) -> tuple[dict[str, SiteRecord
     warnings = []
     for host, text in texts.items():
         try:
-            records[host] = None if text is None else check_record(json.loads(text), RECORD_FILE)
+            records[host] = None if text is None else check_record(load_json(text, dict), RECORD_FILE)
         except ValueError:
             warnings.append(f"Ignoring {host}: {RECORD_FILE} is not readable for the remote user, or is not JSON.")
         except FileError as error:
