@@ -80,7 +80,7 @@ def describe_missing(stores: Sequence[Store]) -> list[str]:
     return [
         f"The store {store.label} does not exist on this host. Check its path and its mount."
         for store in stores
-        if getattr(store, "is_missing", False)
+        if getattr(store, "lacks_directory", False)
     ]
 
 

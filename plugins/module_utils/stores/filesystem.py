@@ -75,7 +75,7 @@ class FilesystemStore:
         self._directory = Path(path)
         self.ignored_names: list[str] = []
         """Snapshots that the last listing left out because of their names."""
-        self.is_missing = False
+        self.lacks_directory = False
         """Whether the last listing found no directory."""
 
     @contextmanager
@@ -96,7 +96,7 @@ class FilesystemStore:
 
     def _list(self, *, date_folders: bool) -> Listing:
         listing, pending, room = Listing(), [""], MAX_ENTRIES
-        self.is_missing = False
+        self.lacks_directory = False
         while pending:
             folder = pending.pop()
             try:
@@ -120,7 +120,7 @@ class FilesystemStore:
             except FileNotFoundError:
                 self._check_parent()
                 if not folder:
-                    self.is_missing = True
+                    self.lacks_directory = True
             except OSError as error:
                 if not folder:
                     raise self._unreadable(error) from error
