@@ -193,7 +193,7 @@ class Assessment:
         restore, failover = self._judge_stores(self._lose_site), self._judge_standby()
         if failover is None:
             return restore
-        if failover.verdict == SURVIVES and (site := self._key_region) in map(self._get_site, self.stores):
+        if failover.verdict == SURVIVES and (site := self._key_region) in [*map(self._get_site, self.stores)]:
             why = f"{failover.why} But a failover needs the seal key, which is in {site} with the cluster."
             failover = Verdict(FAILS, ALL, why, self._fixes.escrow(self._key_id))
         if failover.verdict == SURVIVES:

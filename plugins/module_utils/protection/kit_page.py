@@ -14,7 +14,7 @@ from .kit_content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Conten
 _COPY = f"collections/{COLLECTION}"
 _PAGE = """\
 # Recovery kit of the cluster {name}
-
+{sites}
 If the cluster is lost, start empty nodes, and run this command in this directory. It asks for the kit's password.
 
     ansible-playbook recover-vault.yml
@@ -22,7 +22,7 @@ If the cluster is lost, start empty nodes, and run this command in this director
 Add `--check` to see the plan first. If the playbook stops, follow its message and run the same command again.
 
 Cluster ID: {id}. Seal: {seal}. Snapshots: {stores}.
-{sites}
+
 ## What else you need
 
 {needs}
@@ -99,7 +99,8 @@ def _describe_sites(content: Content) -> str:
     if not content.request.site_b:
         return ""
     return (
-        f"\nSite B is {', '.join(content.request.site_b)}. If only one site is lost, fail over instead: see Commands.\n"
+        f"\nSite B is {', '.join(content.request.site_b)}. If only site A is lost, empty no node, but fail over:\n\n"
+        "    ansible-playbook fail-over-vault.yml -e vault_failover_lost=HOST,HOST,HOST\n\n"
         "The other playbooks ask the hosts which site is active, and act on that site.\n"
     )
 
@@ -113,6 +114,7 @@ def _name_store(store: dict[str, object]) -> str:
 def _list_needs(content: Content) -> Iterator[str]:
     yield "The kit's password. Ansible asks for it as `Vault password`."
     nodes = ", ".join(f"{name} ({host['vault_api_addr']})" for name, host in content.hosts.items())
+    nodes = "those of the active site" if content.request.site_b else nodes
     yield (
         "Running nodes with empty data directories, the same product in the same or a newer version, and the same "
         f"seal{f': {nodes}' if nodes else ''}. Do not initialize them."

@@ -258,7 +258,9 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
         chosen = f"{snapshot['path']}, taken {snapshot['taken_at'] or 'at an unknown time'}"
         rows.append(("Snapshot", chosen if snapshot["path"] else "no snapshot was chosen"))
         rows.append(("Age of the snapshot (RPO)", _format_measurement(record, "rpo")))
-    rows.append(("Recovery time (RTO)", _format_measurement(record, "rto")))
+    # During most of a planned change, the old site serves the clients.
+    time_name = "Duration of the change, mostly without an outage" if is_lossless(record) else "Recovery time (RTO)"
+    rows.append((time_name, _format_measurement(record, "rto")))
     not_tolerant = ": ".join(["NO", *(step["detail"]["problem"] for step in _find_problem_steps(record)[-1:])])
     redundant = {None: "not known", True: "yes", False: not_tolerant}[record["redundant"]]
     rows.append(("Tolerates the loss of a node", redundant))

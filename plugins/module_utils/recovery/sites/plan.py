@@ -237,14 +237,15 @@ def describe(plan: SitePlan, to: str, age: str) -> list[str]:
         (plan["restores"], f"restore {source} on {site}"),
         (plan["promotes"], f"restart the node of {site} that has the most advanced copy as the leader"),
         (plan["promotes"], "set the copies of the other nodes aside, and let them join it"),
-        (plan["follows"], f"ensure that only the nodes of {site} vote"),
+        (plan["follows"], f"ensure that only the nodes of {site} vote, and that one of them leads"),
         (True, "read the canaries, run vault_failover_command if it is set, and write the record"),
     ]
-    kind = "It is already active." if plan["settled"] else "PLANNED: no acknowledged write is lost."
-    if not plan["planned"] and not plan["settled"]:
+    pause = "one election" if plan["follows"] else "the restore"
+    kind = f"PLANNED: no acknowledged write is lost, and the clients wait for {pause}."
+    if not plan["planned"]:
         loss = "that had not reached it" if plan["follows"] else "since the snapshot"
         kind = f"UNPLANNED, because {old_site} has no leader. The writes {loss} are lost."
-    lines = [f"Make {site} the active site. {kind}"]
+    lines = [f"The active site stays {site}." if plan["settled"] else f"Make {site} the active site. {kind}"]
     lines += [f"  {number}. {text}" for number, text in enumerate((text for is_due, text in steps if is_due), 1)]
     if plan["to_block"]:
         lines.append(
@@ -252,7 +253,7 @@ def describe(plan: SitePlan, to: str, age: str) -> list[str]:
             "The fence protects only the data of the new site. Have those hosts switched off."
         )
     if plan["returned"]:
-        lines.append(f"WARNING: {describe_returned(plan['returned'])}")
+        lines.append(f"WARNING: {describe_returned(plan['returned'])} If clients used it, take its snapshot first.")
     return lines
 
 
@@ -260,5 +261,5 @@ def describe_returned(hosts: Sequence[str]) -> str:
     """Return the finding about hosts of the old site whose server runs again."""
     return (
         f"The old site has run again with its outdated data, on {', '.join(hosts)}. It may have accepted writes and "
-        f"rotated database passwords. {RUNBOOK}"
+        "rotated database passwords."
     )

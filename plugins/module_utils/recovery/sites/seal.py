@@ -123,7 +123,7 @@ def _check_access(run: Run, unit: _Unit) -> tuple[str, str]:
         return PASSED, "The server encrypted and decrypted a value with its seal key"
     if "auto-unseal" in encryption.get("message", ""):
         return PASSED, ""
-    return PASSED, "The server loaded its seal key, as it does at a start; it did not decrypt with the key"
+    return PASSED, "The server loaded its seal key, as it does at a start. OpenBao cannot test more"
 
 
 def _diagnose(run: Run, unit: _Unit) -> str | None:

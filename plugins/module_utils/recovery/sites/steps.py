@@ -19,7 +19,7 @@ from ..context import Context
 from ..origin import PASSED
 from ..state import Operation, Step
 from . import planning, requests, snapshots, take_over
-from .plan import describe_returned
+from .plan import RUNBOOK, describe_returned
 from .requests import get_facts, get_plan, get_urls, require, save_facts
 
 _COMMAND_SECONDS = 300
@@ -96,11 +96,9 @@ def conclude(context: Context) -> None:
     checks = [check for check in state.get("checks", ()) if check["name"] != "the source cluster is not running"]
     own = [*facts["checks"], {"name": "the old site is fenced", "result": PASSED, "detail": fence}]
     own = own if facts["lost"] or get_plan(context)["to_stop"] else own[:-1]
-    actions = [describe_returned(facts["returned"])] if facts["returned"] else []
+    actions = [f"{describe_returned(facts['returned'])} It is stopped now. {RUNBOOK}"] if facts["returned"] else []
     if facts["lost"]:
-        actions.append(
-            f"Have {', '.join(facts['lost'])} switched off. If they return, run this playbook again: it stops them."
-        )
+        actions.append(f"Keep {', '.join(facts['lost'])} switched off. If they return, they must be stopped. {RUNBOOK}")
     context.save({"checks": [*own, *(check for check in checks if check not in own)]})
     save_facts(context, {"actions": actions})
     if problem := context.run.get("command_problem"):
