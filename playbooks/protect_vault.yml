@@ -86,7 +86,7 @@
         - name: Check everything, ask the questions, and create the canary and the logins
           custodes.security_dr.vault_protection:
             step: prepare
-            options: "{{ __vault_protect_hosts | combine({'facts': '__vault_protect_inspection', 'extra': __vault_protect_extra, 'sites': __vault_protect_sites}) }}"
+            options: "{{ __vault_protect_hosts | combine(dict(facts='__vault_protect_inspection', extra=__vault_protect_extra, sites=__vault_protect_sites)) }}"
           vars:
             # Only -e overrides these variables of the task.
             vault_snapshot_destinations: null

@@ -121,8 +121,8 @@ class Journal:
 
     def close(self) -> None:
         """Remove the journal, the marker and the temporary cluster's keys. Raises FileError."""
-        # Delete the key file only if this recovery created it.
-        for name in (JOURNAL_FILE, MARKER_FILE, *([INIT_FILE] if self.data.get("initializing") else [])):
+        # Delete the key file only if this recovery created it. The journal goes last, so that a killed run resumes.
+        for name in (MARKER_FILE, *([INIT_FILE] if self.data.get("initializing") else []), JOURNAL_FILE):
             path = self.directory / name
             try:
                 remove_file(path)

@@ -168,10 +168,10 @@ class Recovery:
         write_json(files[0], record)
         with new_file(files[1]) as file:
             file.write(markdown(record).encode(errors="backslashreplace"))
+        page, problem = stem.with_suffix(".html"), self._write_page(stem.with_suffix(".html"), record)
         if run_result.status == RECOVERED:
             journal.close()
         lock.release(self.directory, lock.current_holder(), "recovery")
-        page, problem = stem.with_suffix(".html"), self._write_page(stem.with_suffix(".html"), record)
         if problem is None:
             return {**result, "record_files": [str(file) for file in (*files, page)]}
         return {**result, "record_files": [str(file) for file in files], "warnings": [problem]}

@@ -98,6 +98,7 @@ class Step(Enum):
     RUN_COMMAND = 7, "run_command"
     MARK_SITES = 7, "mark_sites"
     CONCLUDE = 7, "conclude"
+    UNLOCK_SITES = 7, "unlock_sites"
     # After a failure.
     ROLL_BACK = 0, "roll_back"
     READ_LOGS = 0, "read_logs"

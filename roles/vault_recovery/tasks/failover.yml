@@ -14,7 +14,7 @@
       when: vault_recovery_result.again | default(false)
 
   always:
-    - name: Unlock the hosts
+    - name: Unlock the hosts after a failure that has changed no node
       custodes.security_dr.vault_recovery_request:
         name: unlock
         options:

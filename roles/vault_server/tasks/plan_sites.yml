@@ -20,7 +20,9 @@
         ansible_python_interpreter: "{{ ansible_playbook_python }}"
       register: __vault_server_active
       # This run may be the one that renews the certificates of the active site.
-      failed_when: __vault_server_active is failed and not __vault_server_found.hosts | intersect(__vault_server_found.deployed) | intersect(ansible_play_hosts_all)
+      failed_when:
+        - __vault_server_active is failed
+        - not __vault_server_found.hosts | intersect(__vault_server_found.deployed) | intersect(ansible_play_hosts_all)
       when: __vault_server_urls | length > 0
 
     - name: Decide which hosts run, follow or stay stopped

@@ -35,7 +35,7 @@ def _list_steps(state: State, observe: Callable[[], recovery.Cluster]) -> Iterat
     yield Step.PLAN_SITES
     plan = run["sites"]
     if run["check_mode"] or plan.get("is_done"):
-        yield Step.DISCARD
+        yield from (Step.UNLOCK_SITES, Step.DISCARD)
         return
     if run["asks_confirmation"]:
         yield Step.ASK_CONFIRMATION
@@ -48,7 +48,7 @@ def _list_steps(state: State, observe: Callable[[], recovery.Cluster]) -> Iterat
     if not plan["hands_over"]:
         yield Step.FENCE
     yield from _restore(state, observe) if plan["restores"] else _take_over(state)
-    yield from (Step.CONCLUDE, Step.FINISH)
+    yield from (Step.CONCLUDE, Step.UNLOCK_SITES, Step.FINISH)
 
 
 def _restore(state: State, observe: Callable[[], recovery.Cluster]) -> Iterator[Step | None]:

@@ -239,6 +239,12 @@ def mark_sites(context: Context) -> list[Operation]:
     ]
 
 
+def unlock(context: Context) -> list[Operation]:
+    """Ask to remove the locks while the journal still has their ID, so that a killed run cannot leave them behind."""
+    hosts = [] if context.run["check_mode"] else context.run.pop("site_locks")
+    return [on(context, host, ["unlock"], id=context.run["holder"]["id"]) for host in hosts]
+
+
 def roll_back(context: Context) -> list[Operation]:
     """Ask to let the clients back into the old site, and to make the target site an empty standby again."""
     timestamp = get_timestamp()

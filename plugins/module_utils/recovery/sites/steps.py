@@ -143,5 +143,6 @@ ON_SITES: Mapping[Step, tuple[str, Callable[[Context], list[Operation]]]] = {
     Step.PROMOTE_COPY: ("Restart the most advanced node as the leader", take_over.request_promotion),
     Step.EMPTY_FOLLOWERS: ("Set the copies of the other nodes aside", requests.empty_followers),
     Step.MARK_SITES: ("Record the active site", requests.mark_sites),
+    Step.UNLOCK_SITES: ("Unlock the hosts", requests.unlock),
     Step.ROLL_BACK: ("Return to the old site", requests.roll_back),
 }
