@@ -71,6 +71,7 @@ _STOP = """
 systemctl stop 'custodes*.timer'
 systemctl kill --signal=KILL 'custodes*' secrets.service vault.service openbao.service 2> /dev/null || true
 systemctl stop 'custodes*' 'secrets*' 'vault*' 'openbao*'
+rm -rf /run/vault-recovery.lock
 """
 _SAVE = f'{_PATHS}mkdir -p /var/lab; tar -cf "/var/lab/$1.tar" $paths'
 _RESTORE = f'{_PATHS}test -e "/var/lab/$1.tar"; rm -rf $paths; tar -xf "/var/lab/$1.tar"; nft flush ruleset'

@@ -73,7 +73,7 @@ def note_last_snapshot(context: Context) -> None:
     content = {
         name: last.get(name) for name in ("taken_at", "index", "term", "size", "sha256", "key_counts", "passport")
     }
-    manifest = cast("Manifest", {**(trial.get("manifest") or {}), **content, "name": LAST_SNAPSHOT})
+    manifest = cast(Manifest, {**(trial.get("manifest") or {}), **content, "name": LAST_SNAPSHOT})
     write_json(manifest_path(path), manifest)
     chosen = trial | last | {"name": LAST_SNAPSHOT, "manifest": manifest}
     context.state["chosen"] = context.clean(chosen)
