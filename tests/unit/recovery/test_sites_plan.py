@@ -207,6 +207,14 @@ def test_an_interrupted_failover_becomes_planned_if_the_old_site_returns_before_
     assert sites.plan(earlier={"planned": False})["planned"]
 
 
+def test_the_temporary_cluster_of_an_interrupted_handover_is_not_taken_for_the_active_site():
+    sites = Sites("Vault").fail_over()
+    sites.report(B, record={**FAILED_OVER, "generation": 3, "outdated": [], "blocked": []})
+
+    assert sites.plan("a", earlier={"planned": True})["leader"] == "b1"
+    assert not sites.stop(B).plan("a", earlier={"planned": True}, has_other_snapshot=True)["planned"]
+
+
 def walk(plan, fails_at=None, **facts):
     """Return the steps of a run, in which the recovery finds empty nodes that it does not control."""
     run = {"step": "start", "done": [], "sites": plan, "check_mode": False, "drill": False, "controls": False}

@@ -60,13 +60,15 @@ class Planner:
         self.follows = products[0] == OPENBAO if products else bool(record.get("follows"))
         self.outdated = [member for member in members if member.name in record["outdated"]]
         self.current = [member for member in members if member not in self.outdated]
-        self.leader = next((member for member in self.current if member.health.http_status == 200), None)
         is_active = record["active"] == to
+        self.is_settled = is_active and record["complete"]
+        self.restores = not self.follows and not self.is_settled
+        # Before its restore, a leader in the target site has only the temporary cluster.
+        sources = [member for member in self.current if not (self.restores and member in self.target)]
+        self.leader = next((member for member in sources if member.health.http_status == 200), None)
         # Once the old site may be stopped, an interrupted run cannot turn into the other kind.
         self.is_committed = bool(self.earlier.get("stopping") or (self.earlier and is_active))
         self.planned = self.earlier["planned"] if self.is_committed else self.leader is not None
-        self.is_settled = is_active and record["complete"]
-        self.restores = not self.follows and not self.is_settled
         self.promotes = self.follows and self.leader is None
         self.fences = self.restores or self.promotes
         self.unreachable = [member for member in self.others if not member.report and member not in self.outdated]
