@@ -122,6 +122,28 @@ def test_a_plan_and_a_refusal_change_nothing(sites, tmp_path):
     assert not hook.exists()
 
 
+def test_a_handover_that_fails_before_the_stop_rolls_back(sites, tmp_path):
+    if sites.follows:
+        pytest.skip("OpenBao stops no site in a planned failover")
+    layout = read_layout(sites)
+    playbook = switch(sites, "b", tmp_path / "failover")
+    # Without this directory, the leader cannot export the last snapshot. By then, the clients are blocked.
+    sites.network.run(A, "mv /var/tmp /var/tmp.moved; touch /var/tmp")
+    try:
+        failed = playbook.run()
+    finally:
+        sites.network.run(A, "rm /var/tmp; mv /var/tmp.moved /var/tmp")
+
+    assert failed.rc != 0
+    assert [step["name"] for step in failed.record["steps"]][-2:] == [
+        "Block the clients on the standby nodes",
+        "Roll back",
+    ]
+    assert write_in_site_a(sites, "rollback/after")
+    assert read_layout(sites) == layout
+    check(playbook.run("--check"))
+
+
 def test_a_planned_switch_there_and_back_loses_no_write(sites, tmp_path):
     layout, hook = read_layout(sites), tmp_path / "hook"
     command = f'echo "$VAULT_ACTIVE_SITE $VAULT_ACTIVE_NODES" >> {hook}'
