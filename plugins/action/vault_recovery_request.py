@@ -55,7 +55,7 @@ class ActionModule(hidden_command.ActionModule):
         args = self.validate_argument_spec(argument_spec=SPEC)[1]
         name, options, host = args["name"], dict(args["options"]), args["host"]
         try:
-            result = self._perform(name, options, host, task_vars)
+            result = self.perform(name, options, host, task_vars)
         except AnsibleError as error:
             # The host is unreachable, or the password for become is missing.
             result = {"failed": True, "msg": str(error), "stop_problem": str(error)}
@@ -71,14 +71,15 @@ class ActionModule(hidden_command.ActionModule):
         changed = bool(result.get("changed")) and "error" not in answer and not self._task.check_mode
         return {**answer, "failed": False, "changed": changed}
 
-    def _perform(
+    def perform(
         self, name: str, options: dict[str, Any], host: dict[str, Any], task_vars: dict[str, Any] | None
     ) -> dict[str, Any]:
+        """Perform one operation, and return its result. Raises AnsibleError."""
         if name in ("stop", "start"):
             return self.run_hidden(str(host[f"{name}_command"]).strip() or "false")
         if name == "await_data":
             deadline = time.monotonic() + _OPEN_SECONDS
-            while not (data := self._perform("read_data", {}, host, task_vars)).get("in_use"):
+            while not (data := self.perform("read_data", {}, host, task_vars)).get("in_use"):
                 if time.monotonic() > deadline:
                     break
                 time.sleep(1)

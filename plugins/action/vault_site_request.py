@@ -52,7 +52,7 @@ class ActionModule(vault_recovery_request.ActionModule):
     def _work(self, options: dict[str, Any], args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
         actions, destination = options["actions"], options.pop("destination", "")
         if actions == ["unlock"]:
-            return self._perform("unlock", options, args["host"], variables)
+            return self.perform("unlock", options, args["host"], variables)
         if "lost" in options:
             self._connect_again(options.pop("lost"))
         if {"export_staged", "export_last"} & set(actions):

@@ -9,7 +9,6 @@ it opens no listener, so it works beside a running server and leaves a stopped s
 
 from __future__ import annotations
 
-import json
 import re
 import shlex
 import time
@@ -24,7 +23,7 @@ from ...base.install import validation_directory
 from ...base.owned_files import Content, put
 from ...base.paths import set_up_directory
 from ...base.redaction import Redactor, hide_in_file, list_values, mask_values
-from ...base.untrusted import MAX_BYTES
+from ...base.untrusted import MAX_BYTES, load_json
 from ...vault.products import read_variable
 from ..node_checks import check_kms
 from ..origin import FAILED, NOT_CHECKED, PASSED
@@ -111,7 +110,9 @@ def _check_access(run: Run, unit: _Unit) -> tuple[str, str]:
         return _explain_timeout(unit.server)
     checks: dict[str, dict[str, Any]] = {}
     with suppress(ValueError):
-        report = json.JSONDecoder().raw_decode(output, output.index('{\n  "time"'))[0]
+        # The report is indented, and log lines surround it.
+        start = output.index('{\n  "time"')
+        report = load_json(output[start : output.index("\n}", start) + 2], dict)
         checks = {check["name"]: check for check in report.get("children", ())}
         output = " ".join(_list_failures(report))
     if failures := [message for name in (_CREATE, _ENCRYPT) for message in _list_failures(checks.get(name, {}))]:
