@@ -56,7 +56,7 @@ VALID_DER = to_der(make_certificate(NOW))
 
 @given(
     seconds=st.integers(0, (dt.datetime.max.replace(tzinfo=UTC) - EARLIEST_EXPIRY) // dt.timedelta(seconds=1)),
-    name=st.text("abc é中", min_size=1, max_size=64),
+    name=st.text("abc é中", min_size=1, max_size=64).filter(lambda name: len(name.encode()) <= 64),
     serial=st.integers(1, 2**158),
     extensions=st.integers(0, 20),
 )
