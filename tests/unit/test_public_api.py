@@ -18,7 +18,7 @@ OLD = {"module/a": {}, URL: OPTION}
 @pytest.mark.slow
 def test_the_api_of_every_release_is_provided():
     releases = read_releases()
-    assert releases.keys() >= {"fec4a4d", "38bdca7f", "eaeefc41", "e99628c3", "736b05f8"}
+    assert releases.keys() >= {"fec4a4d", "38bdca7f", "eaeefc41", "e99628c3", "736b05f8", "06d71445"}
     assert read_galaxy()["version"] in {release["version"] for release in releases.values()}, "run `make release`"
     messages = [f"{name}: {text}" for name, breaks in compare_with_releases(read_api()).items() for text in breaks]
     assert not messages, "\n".join(messages)

@@ -5,6 +5,8 @@
 
 The stores and the states are from the module vault_snapshot_backup with a real Vault. The other samples of 38bdca7f are
 from `cluster_lock.lock_store`, `restore_test.job._publish` and `configuration.snapshots.save`.
+Those of 06d71445 are from its backup, standby and restore test, with a simulated Vault. The standby has staged a plain
+and an encrypted snapshot. The key of the latter is that of the configuration snapshot.
 """
 
 from __future__ import annotations
@@ -21,17 +23,21 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup import
     configuration_snapshots as configuration,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch as fetch_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.pruning import select_expired
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.staging import list_staged
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigurationError,
     NewerFormatError,
     RecoveryError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.restore_test import read_last_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.sites import export
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from unit.backup.test_job import world  # noqa: F401
+from unit.backup.test_sites import estate  # noqa: F401
 from unit.modules.runner import Runner
 
 RELEASED = Path(__file__).parents[2] / "released"
@@ -54,7 +60,7 @@ def make_newer(directory, pattern):
     path.write_text(json.dumps({**json.loads(path.read_text()), "format": 2}))
 
 
-@each_commit
+@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "06d71445"])
 def test_snapshot_is_fetched_with_its_manifest(capsys, tmp_path, commit):
     store = copy(commit, "snapshot_store", tmp_path)
     fetch = Runner(capsys, "vault_snapshot_fetch", stores=[options(store)], dest=str(tmp_path))
@@ -123,19 +129,53 @@ def test_a_newer_state_fails_the_run_and_is_kept(world):  # noqa: F811
     assert ((directory / "state.json").read_text(), world.store("a").changes()) == ('{"format": 2}', [])
 
 
-def test_result_of_a_restore_test(capsys, tmp_path):
-    store = copy("38bdca7f", "snapshot_store", tmp_path)
+@pytest.mark.parametrize("commit", ["38bdca7f", "06d71445"])
+def test_result_of_a_restore_test(capsys, tmp_path, commit):
+    store = copy(commit, "snapshot_store", tmp_path)
     info = Runner(capsys, "vault_snapshot_store_info", stores=[options(store)])
-    assert info()["snapshots"][0]["restore_test"] == json.loads(next(store.glob("*.restore-test.*")).read_text())
+    stored = json.loads(next(store.glob("*.restore-test.*")).read_text())
+    stored.pop("format", None)
+    assert info()["snapshots"][0]["restore_test"] == {**stored, "problem": stored["problem"] or ""}
     make_newer(store, "*.restore-test.*")
     result = info()["snapshots"][0]["restore_test"]
     assert (result["result"], "format 2" in result["problem"]) == ("unknown", True)
 
 
+def test_a_failed_restore_test_keeps_the_last_pass_of_the_state(tmp_path):
+    directory = copy("06d71445", "restore_test_state", tmp_path)
+    old = json.loads((directory / "state.json").read_text())
+    node = {"restored_role_id": "test", "work_directory": str(tmp_path / "work")}
+    config = {"stores": [options(tmp_path)], "node": node, "canaries": ["a"], "state_directory": str(directory)}
+    settings = restore_test.Settings.from_config(config)
+    assert restore_test.read_last_report(settings) == old
+    report = restore_test.run(settings, {})
+    assert (report["result"], report["last_passed"], report["secrets"]) == ("failed", old["last_passed"], {"apps/": 12})
+
+
 def test_a_newer_state_of_the_restore_test_is_refused(tmp_path):
     (tmp_path / "state.json").write_text('{"format": 2}')
     with pytest.raises(NewerFormatError):
-        read_last_report(SimpleNamespace(state_file=tmp_path / "state.json"))
+        restore_test.read_last_report(SimpleNamespace(state_file=tmp_path / "state.json"))
+
+
+def test_manifest_stops_the_site_with_an_older_record(estate, tmp_path):  # noqa: F811
+    copy("06d71445", "snapshot_store", tmp_path).rename(estate.store)
+    estate.become("b", active="b", generation=2)
+    assert estate.back_up().result == "failed"
+    estate.become("a")
+    assert estate.back_up().snapshot["site_generation"] == 4
+
+
+def test_staged_snapshots_serve_a_failover(tmp_path, monkeypatch):
+    directory, now = copy("06d71445", "standby", tmp_path), datetime.now().astimezone()
+    encrypted, plain = sorted((file.name for file in directory.glob("*.snap")), reverse=True)
+    assert [one.entry.name for one in list_staged(str(directory), now)] == [encrypted, plain]
+    monkeypatch.setattr(export, "STAGE_DIRECTORY", str(directory))
+    assert {"name": encrypted, "encrypted": True}.items() <= export.find_staged().items()
+    identity = (RELEASED / "38bdca7f/configuration_snapshot/test-identity.txt").read_text().strip()
+    store = open_store({**options(directory), "age_identity": identity})
+    fetched = fetch_snapshot([store], encrypted, tmp_path / "fetched.snap", 1, now)
+    assert fetched.path.read_bytes() == (directory / plain).read_bytes()
 
 
 def test_lock_in_a_store(tmp_path):

@@ -7,6 +7,7 @@ The code of each commit wrote its samples in tests/released/. Drill.begin, begin
 start, start_part, finish_part and finish) and signature.sign wrote drill-records, where the third drill never ended.
 Injector.inject (38bdca7f: FaultInjector.inject) wrote drill-faults with simulated systemctl and kubectl commands, and
 the real timer process wrote expired.undone. Drill.start and finish of 38bdca7f wrote drill-record-after-fec4a4d.
+vault_steps._save_state of 06d71445 wrote dr-cluster.restored.
 """
 
 from __future__ import annotations
@@ -175,6 +176,8 @@ def test_state_of_the_dr_cluster_in_each_layout(tmp_path):
     for content in ("dr-1 dr-2\n", json.dumps(state)):
         file.write_text(content)
         assert drill_cluster_state(str(file), {}) == state
+    shutil.copy(ROOT / "tests/released/06d71445/dr-cluster.restored", file)
+    assert drill_cluster_state(str(file), {}) == {**state, "schema_version": 1}
 
 
 def test_earlier_filter_takes_its_earlier_arguments():
