@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Check the commands in the documentation, because a wrong command in a runbook costs time in an incident.
 
-The documented commands are not run. Their options are compared with the help of the programs.
+This file finds the commands, and compares their options with the help of the programs. It runs none of them.
 """
 
 from __future__ import annotations
@@ -31,8 +31,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.ki
     SITE_ENTRY_POINTS,
 )
 
-from .binaries import vault_binary
+from .binaries import OPENBAO, Downloaded, Program, binary, vault_binary
 from .debian import debian_program
+from .kubernetes import KUBECTL
 
 ROOT = Path(__file__).resolve().parents[2]
 COLLECTION = "custodes.security_dr."
@@ -44,21 +45,27 @@ _SEPARATORS = {"|", "||", "&&", ";", "&"}
 _SUBCOMMAND = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 
-# Programs that are not checked, and the reason.
+HELM = Downloaded(
+    "helm",
+    "Helm",
+    "kubernetes-helm=4.2.0=h519d9b9_0",
+    "8101057a541c4e16ef20c83f0f4422ee36b4675219a3284125c28af66bec03ba",
+)
+# `make test` does not download these programs.
+EXTRA_PROGRAMS = {program.name: program for program in (KUBECTL, HELM)}
+_RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")
+
+# Programs that are not compared with their help, and the reason.
 UNCHECKED = {
     **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "rm", "tail", "python3"), "standard tool on every host"),
     **dict.fromkeys(("df", "du", "sha256sum", "tar", "timedatectl"), "standard tool on every host"),
     **dict.fromkeys(("cd", "export", "read", "source"), "shell builtin"),
     "ssh": "standard tool on every controller",
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
-    "helm": "its options depend on the chart",
-    "kubectl": "its options depend on the cluster",
     ".venv/bin/pytest": "it is part of the project's environment",
     "make": "the Makefile's targets are this project's own tests",
     **dict.fromkeys(("git", "pip", "ansible-galaxy"), "test_guide_commands.py runs the installation"),
-    "ansible-vault": "it needs a password",
-    "aws": "not part of the project's environment",
-    "ansible-builder": "not part of the project's environment",
+    **dict.fromkeys(_RUN_ELSEWHERE, "test_tool_commands.py runs these commands"),
 }
 
 
@@ -112,7 +119,7 @@ def _is_command(code: str) -> bool:
     code = code.removeprefix("sudo ")
     first, _space, rest = code.partition(" ")
     # Inline `custodes detect` only names the command, and `pip …` or `make …` may be ordinary words.
-    return bool(rest) and first in _CHECKS and not re.fullmatch(r"custodes \w+", code)
+    return bool(rest) and first in (*_CHECKS, *_RUN_ELSEWHERE) and not re.fullmatch(r"custodes \w+", code)
 
 
 def _tokenize(text: str) -> list[str]:
@@ -385,6 +392,17 @@ def _make_help_check(name: str, *help_words: str) -> Callable[[Sequence[str]], I
     return check
 
 
+def _make_cobra_check(program: Program) -> Callable[[Sequence[str]], Iterator[str]]:
+    """Return a check for programs that parse the subcommand and all options before they print the help."""
+
+    def check(arguments: Sequence[str]) -> Iterator[str]:
+        code, output = _run(str(binary(program)), *arguments, "--help")
+        if code:
+            yield output.strip()
+
+    return check
+
+
 def _check_openssl(arguments: Sequence[str]) -> Iterator[str]:
     code, help_text = _run(_require_program("openssl"), arguments[0], "-help")
     if code or f"Usage: {arguments[0]}" not in help_text:
@@ -406,6 +424,8 @@ _CHECKS: dict[str, Callable[[Sequence[str]], Iterator[str]]] = {
     "ansible-doc": _check_doc,
     "custodes": _check_agent,
     "vault": _make_subcommand_check(lambda: str(vault_binary()), "-help"),
+    "bao": _make_subcommand_check(lambda: str(binary(OPENBAO)), "-help"),
+    **{name: _make_cobra_check(program) for name, program in EXTRA_PROGRAMS.items()},
     "promtool": _make_subcommand_check(lambda: str(debian_program("prometheus", "promtool")), "--help"),
     "amtool": _make_subcommand_check(lambda: str(debian_program("prometheus-alertmanager", "amtool")), "--help"),
     "systemctl": _make_help_check("systemctl", "--help"),

@@ -1,0 +1,282 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run the manual's commands for other programs, such as `vault` and `aws`. Each is read from its page."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from contextlib import closing
+from pathlib import Path
+
+import hvac
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.names import AUTH_MOUNT, SNAPSHOT
+from cryptography import x509
+from integration.run_ansible import task
+from lab.binaries import Packaged, binary
+from lab.documented import ROOT, commands, pages
+from lab.drill_records import sample_records
+from lab.processes import wait_for
+from lab.seed import enable_database, seed
+from lab.terminal import Terminal
+from lab.vault import audit_stanza
+from tools import dist, docs
+from tools.artefact import DEFINITION
+
+AWS_CLI = Packaged("awscli", "the AWS CLI", "awscli", "awscli/__main__.py", "20 MB")
+MANUAL = [command.text for page in pages() for command in commands(page.read_text())]
+DIAGNOSIS = {
+    command.text
+    for page in ROOT.glob("docs/runbooks/*/*.md")
+    for section in re.findall(r"(?s)\n## Diagnosis\n(.*?)\n## ", page.read_text())
+    for command in commands(section)
+    # The shared cluster has no audit device, and the text names `vault kv` commands without their arguments.
+    if re.match(r"vault (?!audit|kv)", command.text)
+}
+
+
+def find(start):
+    """Return the one command of the manual that begins like this. Several pages may have it."""
+    [text] = {text for text in MANUAL if text.startswith(start)}
+    return text
+
+
+class Shell:
+    """An operator's shell on a terminal. It inherits no credentials and no settings."""
+
+    def __init__(self, home):
+        self.home = home
+        (home / "bin").mkdir()
+        self.env = {"HOME": str(home), "LC_ALL": "C.UTF-8", "PYTHONPATH": os.environ["PYTHONPATH"]}
+        self.env["PATH"] = f"{home}/bin:{Path(sys.executable).parent}:{os.defpath}"
+
+    def connect(self, cluster):
+        (self.home / "bin" / "vault").symlink_to(cluster.server.path)
+        self.env |= {"VAULT_ADDR": cluster.leader().address, "VAULT_CACERT": str(cluster.ca_file)}
+        self.env["VAULT_TOKEN"] = cluster.root_token
+
+    def run(self, text, placeholders=None, *, typed=""):
+        """Run a command line, which must succeed, and return its output."""
+        for placeholder, value in (placeholders or {}).items():
+            assert placeholder in text
+            text = text.replace(placeholder, value)
+        with closing(Terminal()) as terminal:
+            terminal.type(f"{typed}\n")
+            command = terminal.attach(["bash", "-o", "pipefail", "-ec", text])
+            options = {"cwd": self.home, "env": self.env, "start_new_session": True, "timeout": 300}
+            result = subprocess.run(command, capture_output=True, text=True, check=False, **options)
+        assert result.returncode == 0, f"{text}\n{result.stdout}{result.stderr}"
+        return result.stdout
+
+
+@pytest.fixture
+def shell(tmp_path):
+    return Shell(tmp_path)
+
+
+@pytest.fixture
+def node(lab, shell, tmp_path):
+    """Provide a single node with an audit device, and log the shell in to it."""
+    cluster = lab.cluster(tmp_path.name, nodes=1, awskms=False, start=False)
+    if cluster.server.product == "OpenBao":
+        cluster.configure(audit=audit_stanza(tmp_path))
+    cluster.start()
+    cluster.initialize()
+    if cluster.server.product == "Vault":
+        cluster.client().sys.enable_audit_device("file", path="main", options={"file_path": f"{tmp_path}/audit.log"})
+    shell.connect(cluster)
+    yield cluster
+    cluster.destroy()
+
+
+@pytest.mark.parametrize("text", sorted(DIAGNOSIS))
+def test_a_diagnosis_command_answers(cluster, shell, text):
+    shell.connect(cluster)
+    assert shell.run(text).strip()
+
+
+@pytest.mark.extra
+@pytest.mark.both_products
+def test_a_leaked_secret_id_is_destroyed_and_replaced(node, shell, ansible):
+    def deploy(**options):
+        access = task(
+            "vault_snapshot_access", role=SNAPSHOT, approle_mount=AUTH_MOUNT, new_secret_id=True, no_log=True, **options
+        )
+        return ansible.run([access], url=node.addresses[0], ca_cert=str(node.ca_file), token=node.root_token)[0]
+
+    def log_in(login):
+        node.client().auth.approle.login(login["role_id"], login["secret_id"], mount_point=AUTH_MOUNT)
+
+    log_in(leaked := deploy())
+    _title, _rule, accessor = shell.run(find("vault list auth/custodes/")).split()
+    shell.run(find("vault write auth/custodes/"), {"ACCESSOR": accessor})
+    with pytest.raises(hvac.exceptions.InvalidRequest):
+        log_in(leaked)
+    log_in(deploy(current_secret_id=leaked["secret_id"]))
+
+
+@pytest.mark.extra
+@pytest.mark.both_products
+def test_a_ca_is_rebuilt_extended_and_replaced(node, shell, ansible):
+    def read(path):
+        return x509.load_pem_x509_certificate(node.client().read(path)["data"]["certificate"].encode())
+
+    shell.run(find("vault secrets enable -max-lease-ttl"))
+    prepare = task("ca_issuer", provider="vault_pki", name="root-2026", key_type="ec", state="prepared")
+    ansible.run([prepare], url=node.addresses[0], ca_cert=str(node.ca_file), token=node.root_token)
+    shell.run(find("vault write pki/issuers/generate/"))
+    shell.run(find("vault read -field=certificate"))
+    old, new = read("pki/issuer/root-2026"), x509.load_pem_x509_certificate((shell.home / "new-root.pem").read_bytes())
+    assert new != old
+    assert (new.subject, new.public_key()) == (old.subject, old.public_key())
+    assert (new.not_valid_after_utc - new.not_valid_before_utc).days == 3650
+
+    node.client().sys.enable_secrets_engine("pki", path="pki_int")
+    node.client().write("pki_int/root/generate/internal", common_name="previous", key_type="ec")
+    shell.run(find("vault pki issue"))
+    shell.run(find("vault write pki_int/config/issuers"))
+    read("pki_int/issuer/default").verify_directly_issued_by(new)
+
+    shell.run(find("vault write pki/root/rotate/"), {"…": "common_name=next key_type=ec"})
+    assert read("pki/issuer/next").public_key() != old.public_key()
+    assert read("pki/issuer/default") == old
+
+
+@pytest.mark.extra
+@pytest.mark.both_products
+def test_a_lost_node_is_replaced_and_the_leader_steps_down(lab, shell, tmp_path, request):
+    cluster = lab.cluster(tmp_path.name, awskms=False)
+    request.addfinalizer(cluster.destroy)
+    cluster.initialize()
+    shell.connect(cluster)
+    leader = cluster.leader()
+    lost = next(node for node in cluster.nodes if node is not leader)
+    lost.kill()
+    shell.run(find("vault operator raft remove-peer"), {"NAME": lost.name})
+    assert cluster.voters() == 2
+
+    shutil.rmtree(lost.data)
+    lost.data.mkdir()
+    config = json.loads(lost.config_file.read_text())
+    del config["storage"]["raft"]["retry_join"]
+    lost.config_file.write_text(json.dumps(config))
+    lost.start()
+    shutil.copy(cluster.ca_file, shell.home / "ca.pem")
+    addresses = {"https://vault-3:8200": lost.address, "https://vault-1:8200": leader.address}
+    shell.run(find("vault operator raft join"), addresses)
+    for share in cluster.keys[: cluster.threshold]:
+        shell.run(f"VAULT_ADDR={lost.address} {find('vault operator unseal')}", typed=share)
+    cluster.wait_voters()
+
+    def has_new_leader():
+        return any(node.health() == 200 for node in cluster.nodes if node is not leader)
+
+    shell.run(find("vault operator step-down"))
+    wait_for("another node is the leader", has_new_leader)
+
+
+@pytest.mark.extra
+@pytest.mark.both_products
+def test_audit_devices_are_checked_and_tokens_revoked(node, shell):
+    assert "audit.log" in shell.run(find("vault audit list"))
+    assert "hmac-sha256:" in shell.run(find("vault write sys/audit-hash/"), {"DEVICE": "main"})
+    other, own = (node.client().auth.token.create()["auth"]["client_token"] for _ in range(2))
+    del shell.env["VAULT_TOKEN"]
+    assert own not in shell.run(find("vault login -no-print"), typed=own)
+    shell.run(find("vault token revoke TOKEN"), {"TOKEN": other})
+    shell.run(find("vault token revoke -self"))
+    assert not any(node.client(token=token).is_authenticated() for token in (other, own))
+
+
+@pytest.mark.extra
+@pytest.mark.both_products
+def test_a_plugin_is_reloaded(node, shell):
+    node.client().sys.enable_secrets_engine("kv")
+    assert "Success" in shell.run(find("vault plugin reload"), {"NAME": "kv"})
+
+
+@pytest.mark.extra
+def test_a_database_mount_is_repaired(lab, node, shell):
+    client, postgres = node.client(), lab.postgres
+    enable_database(client, postgres)
+    shell.run(find("vault secrets tune"))
+    lease = client.read("database/creds/readonly")
+    assert lease["data"]["username"] in (shell.home / "audit.log").read_text()
+
+    client.write("database/config/postgres", password="outdated", verify_connection=False)
+    shell.run(find("vault lease revoke"))
+    with pytest.raises(hvac.exceptions.InvalidRequest):
+        client.sys.read_lease(lease["lease_id"])
+    assert postgres.query("SELECT 1", user=lease["data"]["username"], password=lease["data"]["password"])
+
+    (shell.home / "password").write_text(postgres.password)
+    shell.run(find("vault write database/config/"), {"NAME": "postgres", "FILE": "password"})
+    shell.run(find("vault write -force database/reset/"), {"NAME": "postgres"})
+    client.write("database/config/postgres", allowed_roles="*")
+    client.write(
+        "database/static-roles/app", db_name="postgres", username=lease["data"]["username"], rotation_period="24h"
+    )
+    before = client.read("database/static-creds/app")["data"]["password"]
+    shell.run(find("vault write -force database/rotate-role/"), {"NAME": "app"})
+    assert client.read("database/static-creds/app")["data"]["password"] != before
+
+
+@pytest.mark.extra
+def test_ansible_vault_encrypts_and_shows_secrets(node, shell):
+    seeded = seed(node)
+    secret = seeded.value["value"]
+    (shell.home / "password").write_text("password")
+    (shell.home / "recovery.yml").write_text(secret)
+    (shell.home / "inventory/group_vars/all").mkdir(parents=True)
+    shell.env |= {"ANSIBLE_VAULT_PASSWORD_FILE": "password", "EDITOR": "cp recovery.yml"}
+    # The editor only starts if the output is a terminal.
+    shell.run(f"{find('ansible-vault create')} >&0")
+    shell.run(find("ansible-vault encrypt"))
+    shell.run(find("vault kv get -format=json"), {"PATH": seeded.canary})
+    for name in ("inventory/group_vars/all/secrets.yml", "recovery.yml", "NAME.vault"):
+        assert secret not in (shell.home / name).read_text()
+        assert secret in shell.run(f"{find('ansible-vault view')} {name}")
+
+
+@pytest.mark.extra
+def test_the_deletion_of_a_simulated_kms_key_is_canceled(lab, shell):
+    key = {"KEY_ID": lab.moto.create_kms_key()}
+    shell.env |= {**lab.moto.environment, "PYTHONPATH": str(binary(AWS_CLI).parents[1])}
+    aws = 'aws() { python -m awscli --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }; '
+    shell.run(f"{aws} aws kms schedule-key-deletion --key-id KEY_ID", key)
+    describe, *repairs = (aws + text for text in MANUAL if text.startswith("aws "))
+    states = [json.loads(shell.run(describe, key))]
+    for repair in repairs:
+        shell.run(repair, key)
+        states.append(json.loads(shell.run(describe, key)))
+    assert states == ["PendingDeletion", "Disabled", "Enabled"]
+
+
+@pytest.mark.extra
+def test_an_auditor_creates_the_drill_report(shell):
+    (shell.home / "records").mkdir()
+    for name, record in (records := sample_records(2)):
+        (shell.home / "records" / name).write_text(json.dumps(record))
+    shell.run(find("ansible localhost -m custodes.security_dr.drill_report"))
+    for name in ("report.html", "report.md"):
+        assert records[-1][1]["id"] in (shell.home / name).read_text()
+
+
+@pytest.mark.extra
+def test_ansible_builder_finds_the_definition_and_the_artifact(shell):
+    """Only create the build context, because `build` pulls a base image. tests/matrix builds on another image."""
+    artifact = dist.build(shell.home / "build" / "dist")
+    (shell.home / DEFINITION).parent.mkdir(parents=True)
+    shutil.copy(ROOT / DEFINITION, shell.home / DEFINITION)
+    docs.install()
+    (shell.home / "bin" / "ansible-builder").symlink_to(docs.VENV / "bin" / "ansible-builder")
+    command, _tag = find("ansible-builder").split(" -t ")
+    assert re.search(r"\s-t\b", shell.run("ansible-builder build --help"))
+    shell.run(command, {"ansible-builder build": "ansible-builder create"})
+    assert (shell.home / "build/context/_build/dist" / artifact.name).is_file()
