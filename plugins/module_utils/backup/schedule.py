@@ -13,6 +13,8 @@ from ..base.errors import ConfigError
 from ..base.settings import read_duration
 
 HOUR, DAY = 3600, 86400
+DEFAULT_RPO = 26 * HOUR
+"""Maximum age of a nightly snapshot, as in the alert for stale snapshots."""
 
 _INTERVALS = [60 * minutes for minutes in (1, 2, 3, 4, 5, 6, 10, 12, 15, 20, 30)]
 _INTERVALS += [HOUR * hours for hours in (1, 2, 3, 4, 6, 8, 12, 24)]

@@ -20,14 +20,13 @@ from ..vault import sites
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from .own_site import read_own_record
-from .schedule import HOUR, read_rpo
+from .schedule import DEFAULT_RPO, read_rpo
 from .staging import list_staged, open_sources, stage_newest
 
 MAX_LAG_SECONDS = 10
 """A non-voter that needs longer to apply the leader's current state lags."""
 MAX_CHECK_AGE = 180
 """Seconds for which a successful comparison with the leader counts. The timer runs every minute."""
-NIGHTLY_RPO = 26 * HOUR
 
 
 @dataclass
@@ -107,7 +106,7 @@ def render_metrics(config: Mapping[str, Any], record: sites.SiteRecord, copy_tim
     """Return the content of the metrics file. For `copy_time`, see `Report`."""
     is_active = record["site"] == record["active"]
     is_stopped = not is_active and sites.must_stay_stopped(record, record["site"], config.get("site_host") or "")
-    max_age = MAX_CHECK_AGE if record.get("follows") else read_rpo(config.get("rpo"), "rpo") or NIGHTLY_RPO
+    max_age = MAX_CHECK_AGE if record.get("follows") else read_rpo(config.get("rpo"), "rpo") or DEFAULT_RPO
     labels = {"vault": str(config["name"])} if config.get("name") else {}
     # The alerts find the scrape targets of a stopped server by these names. A loopback address names no host.
     names = {config.get("site_host"), urlsplit((config.get("vault") or {}).get("url") or "").hostname}

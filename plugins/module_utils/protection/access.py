@@ -17,6 +17,7 @@ from ..offline.node import CLIENT_ADDRESS
 from ..vault import approle, voters
 from ..vault.client import VaultClient
 from ..vault.listing import list_keys
+from ..vault.operator import find_missing_permissions
 from .names import AUTH_MOUNT, CANARY, KV_MOUNT, MARK, RECOVERY, RESTORE_TEST, ROLES, SNAPSHOT, get_policy_name
 from .names import get_role_path as role_path
 
@@ -76,13 +77,7 @@ class Change(NamedTuple):
 
 def check_permissions(client: VaultClient) -> None:
     """Raise ProtectionError with the policy that the token lacks, or VaultError."""
-    granted = client.request("POST", "sys/capabilities-self", json={"paths": list(ADMINISTRATOR)}).get("data") or {}
-    missing = {
-        path: needed
-        for path, needed in ADMINISTRATOR.items()
-        if "root" not in granted.get(path, ()) and not set(needed.split()) <= set(granted.get(path, ()))
-    }
-    if missing:
+    if missing := find_missing_permissions(client, ADMINISTRATOR):
         rules = " ".join(format_rules(missing).splitlines())
         raise ProtectionError(f"The token lacks permissions. Use an administrator's token, or grant these: {rules}")
 

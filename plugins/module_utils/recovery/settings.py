@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
+from ..backup.schedule import DEFAULT_RPO
 from ..base.errors import RecoveryError
 from ..base.redaction import hide_url
 from ..net.addresses import has_credentials, normalize_address
@@ -82,7 +83,7 @@ class Settings:
     canaries: list[str] = field(default_factory=list)
     dynamic_canaries: list[str] = field(default_factory=list)
     rto: float = 900.0
-    rpo: float = 93600.0
+    rpo: float = DEFAULT_RPO
     wait_timeout: float = 120.0
     redundancy_timeout: float = 120.0
     metrics_file: str = ""

@@ -9,7 +9,7 @@ Keys are only arguments and return values. Messages and exceptions never contain
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
 from ..base.errors import (
@@ -180,6 +180,16 @@ def is_token_valid(client: VaultClient) -> bool:
     except (VaultAuthError, VaultPermissionError):
         return False
     return True
+
+
+def find_missing_permissions(client: VaultClient, needed: Mapping[str, str]) -> dict[str, str]:
+    """Return the paths, with their capabilities such as ``read sudo``, that the token lacks. Raises VaultError."""
+    granted = client.request("POST", "sys/capabilities-self", json={"paths": list(needed)}).get("data") or {}
+    return {
+        path: allowed
+        for path, allowed in needed.items()
+        if "root" not in granted.get(path, ()) and not set(allowed.split()) <= set(granted.get(path, ()))
+    }
 
 
 def revoke(client: VaultClient) -> bool:

@@ -18,6 +18,7 @@ from ...vault.canaries import read_secrets
 from ...vault.client import VaultClient
 from ...vault.cluster import read_cluster
 from ...vault.health import NodeHealth, read_autopilot, read_health
+from ...vault.operator import find_missing_permissions
 from ...vault.products import OPENBAO, VAULT
 from ..context import Context
 from ..report import duration
@@ -127,9 +128,9 @@ def _check_leader(context: Context) -> bool:
     needed = voters.PERMISSIONS if found["follows"] else {SNAPSHOT_API: "read"}
     connection = context.connection(get_urls(context, [found["leader"]])[0], context.login_namespace)
     with auth.session(connection, context.settings.login) as client:
-        granted = {path: ["root"] for path in needed}
+        lacking = []
         with suppress(VaultPermissionError):
-            granted = client.request("POST", "sys/capabilities-self", json={"paths": list(needed)}).get("data") or {}
+            lacking = [f"{allowed} on {path}" for path, allowed in find_missing_permissions(client, needed).items()]
         state = read_autopilot(client) if found["follows"] else None
         settings = context.settings
         reads = read_secrets(
@@ -140,11 +141,6 @@ def _check_leader(context: Context) -> bool:
         raise RecoveryError(
             f"Not every canary is readable on the active site: {' '.join(unreadable)} Correct vault_recovery_canaries."
         )
-    lacking = [
-        f"{allowed} on {path}"
-        for path, allowed in needed.items()
-        if "root" not in granted.get(path, ()) and not set(allowed.split()) <= set(granted.get(path, ()))
-    ]
     if lacking:
         raise RecoveryError(
             f"The login lacks permissions: {'; '.join(lacking)}. Run protect_vault again with both sites in the "
