@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
+from ..backup.schedule import DEFAULT_RPO
 from ..base.times import format_time, format_utc
 from ..vault.connection import Connection
 from ..vault.products import OPENBAO
@@ -25,8 +26,6 @@ FORMAT = 1
 SURVIVES, UNKNOWN, FAILS = VERDICTS = ("survives", "unknown", "fails")
 """From the best to the worst."""
 NONE, SOME, ALL = "none", "some", "all"
-DEFAULT_OBJECTIVE = 26 * 3600
-"""Maximum age of a snapshot in seconds, as in the alert for stale snapshots."""
 CLOCK_TOLERANCE = 300
 MAX_ENTRIES_BEHIND, MAX_CONTACT = 1000, 60
 """A non-voter beyond these limits does not count, even if autopilot's own limits are wider."""
@@ -131,7 +130,7 @@ class Assessment:
 
     @property
     def _objective(self) -> int:
-        return round(self.rpo or DEFAULT_OBJECTIVE)
+        return round(self.rpo or DEFAULT_RPO)
 
     @property
     def _snapshots(self) -> list[Snapshot]:
@@ -314,7 +313,9 @@ class Assessment:
         if restored_at := store.snapshot.restored_at:
             test = f"The last restore test passed {format_age(self.now - restored_at)} ago"
             return replace(restore, why=f"{restore.why} {test}, and may have used an older snapshot. {keys}")
-        return replace(restore, why=f"{restore.why} No restore has proven it. {keys}", fix=self._fixes.protect())
+        why = f"{restore.why} No restore has proven it. {keys}"
+        why += "" if needs_shares else " The proof needs a host in the inventory group vault_restore_test."
+        return replace(restore, why=why, fix=self._fixes.protect())
 
     def _lose_site(self, store: Backups, restore: Verdict) -> Verdict:
         """One remaining node is enough to recover the quorum, so the loss of the site decides."""

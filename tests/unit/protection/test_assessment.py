@@ -69,6 +69,11 @@ def row(name, **facts):
     return next(one for one in assess(**facts)["disasters"] if one["id"] == name)
 
 
+@pytest.mark.parametrize(("seal", "needs_host"), [("awskms", True), ("shamir", False)])
+def test_an_unproven_snapshot_names_the_host_that_its_proof_needs(seal, needs_host):
+    assert ("vault_restore_test" in row("cluster_lost", seal=seal)["why"]) is needs_host
+
+
 def test_a_protected_cluster_survives_everything():
     result = assess()
     assert [one["verdict"] for one in result["disasters"]] == ["survives"] * 7
