@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from integration.test_store_contract import put
+from lab.canary import enable_audit
 from lab.documented import commands
 from lab.playbook import ROOT, Playbook, Run, accessors, ansible_playbook, make_origin, take_snapshot
 from lab.processes import spawn, wait_for
@@ -183,17 +184,15 @@ def test_a_single_secret_comes_back_with_a_typed_token(lab, tmp_path, request):
 def test_the_lost_window_needs_a_token_only_for_the_repair(lab, tmp_path, request):
     origin = make_origin(lab, "kit-window", nodes=1, awskms=False, database=False)
     request.addfinalizer((cluster := origin.cluster).destroy)
+    audit_log = enable_audit(cluster, tmp_path)
     client = cluster.client()
     policy = client.sys.read_acl_policy("recovery-verify")["data"]["policy"]
     client.sys.create_or_update_acl_policy("recovery-verify", policy + READ_LOST_WINDOW)
-    if not client.sys.list_enabled_audit_devices()["data"]:
-        client.sys.enable_audit_device("file", options={"file_path": str(tmp_path / "audit.log")})
-    (device,) = client.sys.list_enabled_audit_devices()["data"].values()
     leaked = client.auth.token.create(policies=["default"])["auth"]["accessor"]
     kit = write_kit(lab, cluster, origin.seed, tmp_path)
     client.auth.token.revoke_accessor(leaked)
     (fetched := kit / "audit-logs/vault-1/var/log/vault").mkdir(parents=True)
-    shutil.copy(device["options"]["file_path"], fetched)
+    shutil.copy(audit_log, fetched)
     cluster.wipe_and_start()
     recovery = Recovery.of(origin, tmp_path, snapshot=str(tmp_path / "snapshots")).run()
     shutil.copytree(recovery.directory, kit / "vault-recovery")
