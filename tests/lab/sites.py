@@ -92,7 +92,7 @@ class Sites:
 
     def playbook(self, name: str, directory: Path, **variables: Any) -> Playbook:
         """Return a playbook of the collection, with the administrator's token. `directory` is for its records."""
-        return Playbook(variables, directory, self.inventory, f"custodes.security_dr.{name}", self._playbook_env)
+        return Playbook(variables, directory, self.inventory, f"custodes.security_dr.{name}", self.playbook_env)
 
     def deploy(self) -> None:
         """Set up site B."""
@@ -188,6 +188,10 @@ class Sites:
         servers = self.ask(leader, "sys/storage/raft/configuration").get("config", {}).get("servers", [])
         return {names[one["address"].partition(":")[0]]: one["voter"] for one in servers}
 
+    def list_voters(self, site: str) -> list[str]:
+        """Return the hosts that vote, as the leader of this site has them."""
+        return sorted(host for host, votes in self.read_peers(self.wait_leader(site)).items() if votes)
+
     def writer(self, interval: float = 0.5) -> Writer:
         """Return a client of all six nodes."""
         addresses = {host: self.network.hosts[host]["address"] for host in HOSTS}
@@ -240,7 +244,7 @@ class Sites:
                 yield f"     voters: {self.read_peers(host)}"
 
     def _start(self) -> None:
-        script = f"{_START}; systemctl is-enabled secrets vault openbao 2> /dev/null || true"
+        script = f"{_START}; for unit in secrets vault openbao; do systemctl is-enabled $unit 2> /dev/null || true; done"
         enabled = [host for host, states in self.network.run(HOSTS, script).items() if "enabled" in states.split()]
         self.unseal(enabled)
         self.wait_leader("a")
@@ -248,7 +252,8 @@ class Sites:
             wait_for(f"{host} has a leader", lambda host=host: bool(self.ask(host, "sys/leader").get("leader_address")))
 
     @property
-    def _playbook_env(self) -> dict[str, str]:
+    def playbook_env(self) -> dict[str, str]:
+        """The variables with which a playbook reaches Vault and the store."""
         return {name: value for name, value in self.environment.items() if name.startswith(("VAULT_", "AWS_"))}
 
     @cached_property
@@ -360,7 +365,7 @@ def _hold(directory: Path, seal: str = "shamir") -> None:
     try:
         with start_sites(directory, auto_unseal={"shamir": False, "auto": True}[seal]) as sites:
             sites.save("bare")
-            variables = {"ANSIBLE_INVENTORY": str(sites.inventory), **sites._playbook_env}
+            variables = {"ANSIBLE_INVENTORY": str(sites.inventory), **sites.playbook_env}
             lines = [f"# Key shares: {' '.join(sites.state['shares'])}", f"# Password of the kit: {KIT_PASSWORD}"]
             lines += [f"export {name}={shlex.quote(value)}" for name, value in variables.items()]
             write_private(directory / "operator.sh", "".join(f"{line}\n" for line in lines).encode())

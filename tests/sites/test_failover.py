@@ -49,19 +49,15 @@ def read_records(sites, hosts):
     return [json.loads(text) for text in sites.network.run(hosts, "cat /etc/custodes/site.json").values()]
 
 
-def list_voters(sites, site):
-    return sorted(host for host, votes in sites.read_peers(sites.wait_leader(site)).items() if votes)
-
-
 @contextmanager
 def stable_voters(sites, site):
     """Assert that exactly the hosts of the site vote, now and a minute later. The block runs in the meantime."""
-    assert list_voters(sites, site) == sorted(NAMES[site])
+    assert sites.list_voters(site) == sorted(NAMES[site])
     end = time.monotonic() + STABLE_SECONDS
     yield
     while True:
         is_last = time.monotonic() >= end
-        assert list_voters(sites, site) == sorted(NAMES[site])
+        assert sites.list_voters(site) == sorted(NAMES[site])
         if is_last:
             break
         time.sleep(5)
