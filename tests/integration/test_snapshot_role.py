@@ -324,7 +324,10 @@ def test_reports_a_failed_run_and_succeeds_after_the_repair(site: Site) -> None:
     with pytest.raises(LabError):
         site.run("systemctl", "start", SERVICE)
     assert 'vault_snapshot_last_run_result{result="failed"} 1' in site.run("cat", config["metrics_file"])
-    failed = site.converge(vault_snapshot_admin={}, vault_snapshot_vault=config["vault"])
+    credentials = {"vault-secret-id": site.run("cat", "/etc/custodes/credentials/vault-secret-id")}
+    failed = site.converge(
+        vault_snapshot_admin={}, vault_snapshot_vault=config["vault"], vault_snapshot_credentials=credentials
+    )
     assert failed.rc != 0
     assert "refused" in failed.flat_output
     site.run("systemctl", "start", "vault")
