@@ -78,6 +78,25 @@ def test_the_agent_and_the_playbooks_act_on_site_b(sites, tmp_path):
     assert sites.list_voters("a") == A
 
 
+def test_site_b_is_lost_while_active_and_deploy_vault_replaces_a_host(sites, tmp_path):
+    directory = tmp_path / "failover"
+    check(switch(sites, "b", directory).run(timeout=TIMEOUT))
+    if not sites.follows:
+        take_snapshot(sites, "b")
+        sites.network.run(A, "systemctl start custodes-standby.service")
+    sites.network.power_off("b")
+    check(switch(sites, "a", directory, vault_failover_lost=B).run(timeout=TIMEOUT))
+    assert sites.list_voters("a") == A
+
+    sites.network.boot("b")
+    remove = 'systemctl disable "$unit"; rm -r /etc/custodes/site.json /etc/systemd/system/"$unit".service*'
+    sites.network.run(B[2:], f"{WIPE}{remove}; systemctl daemon-reload")
+    check(sites.playbook("deploy_vault", tmp_path / "deploy").run(f"--limit={B[2]}", timeout=TIMEOUT))
+    assert B[2] not in sites.list_serving()
+    check(switch(sites, "b", directory).run(timeout=TIMEOUT))
+    assert sites.list_voters("b") == B
+
+
 def test_an_encrypted_staged_snapshot_restores_and_its_lost_window_is_repaired(sites, tmp_path):
     if sites.follows:
         pytest.skip("OpenBao stages no snapshot")
