@@ -244,7 +244,9 @@ class Sites:
                 yield f"     voters: {self.read_peers(host)}"
 
     def _start(self) -> None:
-        script = f"{_START}; for unit in secrets vault openbao; do systemctl is-enabled $unit 2> /dev/null || true; done"
+        script = (
+            f"{_START}; for unit in secrets vault openbao; do systemctl is-enabled $unit 2> /dev/null || true; done"
+        )
         enabled = [host for host, states in self.network.run(HOSTS, script).items() if "enabled" in states.split()]
         self.unseal(enabled)
         self.wait_leader("a")
