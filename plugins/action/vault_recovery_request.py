@@ -75,8 +75,10 @@ class ActionModule(hidden_command.ActionModule):
         self, name: str, options: dict[str, Any], host: dict[str, Any], task_vars: dict[str, Any] | None
     ) -> dict[str, Any]:
         """Perform one operation, and return its result. Raises AnsibleError."""
-        if name in ("stop", "start"):
-            return self.run_hidden(str(host[f"{name}_command"]).strip() or "false")
+        if name == "stop":
+            return self.run_hidden(str(host["stop_command"]).strip() or "false")
+        if name == "start":
+            return self.run_hidden(_lift_start_limit(str(host["start_command"]).strip() or "false"))
         if name == "await_data":
             deadline = time.monotonic() + _OPEN_SECONDS
             while not (data := self.perform("read_data", {}, host, task_vars)).get("in_use"):
@@ -108,6 +110,14 @@ class ActionModule(hidden_command.ActionModule):
             return "vault_recovery_stop_command is empty."
         unit = re.fullmatch(r"systemctl stop (\w[\w@.-]*)", command)
         return str(self.run_hidden(_CHECK_UNIT.format(unit=unit[1]) if unit else "true").get("msg", ""))
+
+
+def _lift_start_limit(command: str) -> str:
+    """Return the start command, preceded by a reset of its unit. The packaged units allow three starts in 60 s."""
+    start = re.search(r"\bsystemctl (?:re)?start (\w[\w@.-]*)(?=$|[\s;&|])", command)
+    if not start:
+        return command
+    return f"systemctl reset-failed {start[1]} 2> /dev/null; {command}"
 
 
 def explain(result: dict[str, Any], host: dict[str, Any]) -> str:

@@ -26,7 +26,7 @@ MARKER_FILE = "marker.json"
 """Marker of the last restore. See marker.py."""
 
 ABANDONED_AFTER = timedelta(hours=24)
-"""A journal older than this belongs to a previous incident and is not resumed."""
+"""A journal that is idle for longer is not resumed, unless its recovery may have changed a node."""
 
 
 def may_have_changed_nodes(data: Mapping[str, Any]) -> bool:
@@ -64,9 +64,13 @@ class Journal:
         times = {"started_at": started, "last_at": started}
         return cls(directory, {"format": JOURNAL_FORMAT, **times, "nodes": list(nodes), "runs": 0, "steps": []})
 
-    def is_abandoned(self, now: datetime) -> bool:
-        """Return whether the journal is so old that it belongs to another incident."""
+    def is_old(self, now: datetime) -> bool:
+        """Return whether the journal was idle for so long that it may belong to another incident."""
         return now - datetime.fromisoformat(self.data["last_at"]) > ABANDONED_AFTER
+
+    def is_abandoned(self, now: datetime) -> bool:
+        """Return whether the journal can go. Only the journal can finish a change of the nodes, however old it is."""
+        return self.is_old(now) and not self.may_have_changed_nodes()
 
     def may_have_changed_nodes(self) -> bool:
         """Return whether any run of this recovery may have changed a node."""
@@ -92,6 +96,8 @@ class Journal:
     def begin_run(self, now: datetime) -> None:
         """Record the start of a run. Raises FileError."""
         self.data["runs"] += 1
+        if self.is_old(now):
+            self.data["woken_at"] = now.isoformat(timespec="milliseconds")
         self.data["last_at"] = now.isoformat(timespec="milliseconds")
         self._write()
 

@@ -115,6 +115,9 @@ def plan_recovery(
         if journal and journal.restore:
             # A later run must not assume that the new nodes are restored.
             journal.record_facts(**NEW_NODES)
+        if journal and restore and "woken_at" in journal.data:
+            # The restored cluster is lost again, long after its recovery. The times belong to this new incident.
+            journal.record_facts(started_at=journal.data["woken_at"])
     is_rerun = decision.action == NOTHING
     summary = describe_recovered(last_record, now()) if is_rerun else describe_plan(inputs, decision, now(), not writes)
     needs_shares = not is_rerun and (decision.seal_type == "shamir" or inputs.verify_with_key_shares)

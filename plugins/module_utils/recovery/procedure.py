@@ -52,7 +52,7 @@ _STEPS: dict[Step, Callable[[Context], None]] = {
     Step.JOIN: verify.join,
     Step.READ_JOIN_LOGS: hosts.note_join_logs,
     Step.READ_CANARIES: verify.read_canaries,
-    Step.REPAIR: hosts.note_restart,
+    Step.REPAIR: hosts.note_repair,
     Step.JOIN_AGAIN: verify.join_again,
     Step.REJOIN: hosts.note_rejoin,
     Step.JOIN_EMPTIED: verify.join_nodes,
@@ -148,6 +148,11 @@ def start(settings: Settings, terminal: Terminal, check_mode: bool = False) -> C
     context = Context(settings, Journal(directory, started["journal"], not check_mode), terminal)
     context.state["run"] = run
     context.save({"nodes": nodes})
+    if context.state.get("woken_at") == context.journal.data["last_at"]:
+        context.warn(
+            f"This run resumes the unfinished recovery of {context.state['started_at']}, which may have changed nodes. "
+            f"If that incident is over, move journal.json in {directory} to another directory."
+        )
     return context
 
 

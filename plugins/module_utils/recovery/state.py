@@ -192,7 +192,11 @@ class SitePlan(TypedDict, total=False):
         hands_over: this run takes the last snapshot of the old site.
         settled: the hosts already record the target as the active site.
         record: the shared fields of the hosts' record, as the next operation writes them.
-        returned: outdated hosts whose server runs again.
+        returned: outdated hosts whose server may have accepted writes since the failover.
+        voters, left_out: the hosts of the target site that will vote, and those that are declared lost.
+        old_indexes: the last Raft index of each node of the old site that reports one.
+        knows_last_write: every acknowledged write is on one of these nodes.
+        advice: whether a quorum recovery or this failover keeps more data. Empty if the old site has no survivor.
         addresses: IP addresses by host. The key "" has those of the Raft peers without a reachable host.
         staged: ``host``, ``name``, ``taken_at`` and ``encrypted`` of the newest staged snapshot.
     """
@@ -211,6 +215,11 @@ class SitePlan(TypedDict, total=False):
     to_stop: list[str]
     to_block: list[str]
     returned: list[str]
+    voters: list[str]
+    left_out: list[str]
+    old_indexes: dict[str, int]
+    knows_last_write: bool
+    advice: str
     addresses: dict[str, list[str]]
     staged: dict[str, Any] | None
     seal_type: str | None
@@ -226,6 +235,9 @@ class Failover(TypedDict, total=False):
         stopping: the last snapshot is verified, so the old site may be stopped.
         promoted: the host that has, or is about to get, a peers.json.
         addresses: the IP addresses in the fence.
+        fenced_at: the time from which the old site is known to be stopped or blocked.
+        old_indexes, knows_last_write: see `SitePlan`. They are from before the fence.
+        missing_entries: Raft entries that the promoted copy is known to lack. None if the loss is unknown.
     """
 
     to: str
@@ -242,6 +254,10 @@ class Failover(TypedDict, total=False):
     stopping: bool
     promoted: str
     addresses: list[str]
+    fenced_at: str
+    old_indexes: dict[str, int]
+    knows_last_write: bool
+    missing_entries: int | None
 
 
 class Run(TypedDict, total=False):
@@ -321,6 +337,7 @@ class State(TypedDict, total=False):
     """The facts in journal.json. A fact that announces a change is written before that change.
 
     Attributes:
+        woken_at: start of the last run that found the journal idle for more than a day.
         chosen, snapshot: the snapshot of this run, and the snapshot that was sent to the cluster.
         data_directories: the last data directory that a node's host has reported. A node that is down reports none.
         seen_empty: nodes that a run of this recovery has found running and empty.
@@ -332,10 +349,12 @@ class State(TypedDict, total=False):
         restarted: every node has restarted since the restore.
         quorum: ``survivors``, ``lost``, ``peers``, ``seal_type`` and ``timestamp`` of a quorum recovery.
         survivors_served: the survivors have served requests, so other nodes may have joined them.
+        outdated_data: the directory with the outdated data of each host that has returned. It outlives a rollback.
     """
 
     nodes: list[str]
     started_at: str
+    woken_at: str
     run: Run
     chosen: ChosenSnapshot
     checks: list[dict[str, str]]
@@ -368,6 +387,7 @@ class State(TypedDict, total=False):
     quorum: dict[str, Any] | None
     survivors_served: bool
     failover: Failover | None
+    outdated_data: dict[str, str]
 
 
 NEW_NODES: State = {

@@ -136,23 +136,29 @@ class TestStart:
         assert (result["resumed"], result["journal"]["runs"], result["journal"]["restore"]) == (True, 2, "begun")
         assert result["journal"]["started_at"].startswith("2026-11-24T03:00:00.000")
 
-    @pytest.mark.parametrize(("hours", "resumed"), [(24, True), (24.001, False)])
+    @pytest.mark.parametrize(
+        ("hours", "facts", "resumed"),
+        [
+            (24, {"product": "Vault"}, True),
+            (24.001, {"product": "Vault"}, False),
+            (25, {"restore": "done"}, True),
+            (25, {"failover": {"to": "b"}}, True),
+            (2500, {"quorum": {"timestamp": "20261124T030000Z"}}, True),
+        ],
+    )
     @pytest.mark.parametrize("writes", [True, False])
-    def test_does_not_continue_a_journal_older_than_a_day(
-        self, directory: Path, hours: float, resumed: bool, writes: bool
-    ) -> None:
+    def test_only_a_journal_that_has_changed_no_node_expires(self, directory, hours, facts, resumed, writes):
         Recovery(directory, writes=True).start(NODES, START)
-        Recovery(directory, writes=True).step("Restore", {}, {"restore": "done"}, time_at(60))
+        Recovery(directory, writes=True).step("Restore", {}, facts, time_at(60))
         (directory / INIT_FILE).write_text("{}")
         result = Recovery(directory, writes=writes).start(NODES, time_at(60 + hours * 3600))
-        assert (result["resumed"], "restore" in result["journal"]) == (resumed, resumed)
+        assert (result["resumed"], facts.items() <= result["journal"].items()) == (resumed, resumed)
         archived_journal = directory / "journal-20261124T030000Z.json"
         assert archived_journal.exists() is (writes and not resumed)
         # The keys stay, because only the keys themselves can identify their cluster.
         assert (directory / INIT_FILE).exists()
-        assert (
-            read_json(archived_journal if archived_journal.exists() else directory / JOURNAL_FILE)["restore"] == "done"
-        )
+        kept = read_json(archived_journal if archived_journal.exists() else directory / JOURNAL_FILE)
+        assert facts.items() <= kept.items()
 
     @pytest.mark.parametrize("nodes", [["https://vault-9:8200"], [*NODES, "https://vault-9:8200"], NODES[::-1], []])
     def test_refuses_the_journal_of_another_cluster(

@@ -145,7 +145,7 @@ def test_failed_recovery_shows_the_task_and_the_reason_and_the_next_step() -> No
         'step "Choose the snapshot"',
         "result is unknown",
         "The leader refused.",
-        "24 hours",
+        "the same command again",
     ):
         assert value in text
     assert "are in /var/lib/recovery." in text

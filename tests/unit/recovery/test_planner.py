@@ -105,12 +105,18 @@ class TestNewNodes:
         assert key_file.exists()
         assert read_restore_state(tmp_path) == "done"
 
-    def test_check_mode_ignores_an_abandoned_journal(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
+    def test_check_mode_continues_an_old_restore(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
         simulate_serving_nodes(vault)
         write_journal(tmp_path, restore="done")
         assert run(writes=False)["action"] == "verify"
-        with pytest.raises(RecoveryError):
-            run(writes=False, now=START + timedelta(days=2))
+        assert run(writes=False, now=START + timedelta(days=2))["action"] == "verify"
+
+    def test_a_cluster_that_is_lost_again_months_later_has_its_own_clock(self, vault, run, tmp_path):
+        simulate_fresh_nodes(vault)
+        write_journal(tmp_path, restore="done")
+        Journal.load(tmp_path).begin_run(later := START + timedelta(days=90))
+        assert run(now=later)["action"] == "initialize"
+        assert datetime.fromisoformat(Journal.load(tmp_path).data["started_at"]) == later
 
     def test_resets_the_restore_state_of_deleted_nodes(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
         simulate_fresh_nodes(vault)

@@ -79,3 +79,26 @@ def test_step_2_repeats_the_request_for_the_age_key(start):
             "ask_age_key",
             [],
         )
+
+
+@pytest.mark.parametrize(
+    ("command", "reset"),
+    [
+        ("systemctl start openbao", "openbao"),
+        ("sudo systemctl restart vault@prod.service && sleep 1", "vault@prod.service"),
+        ("/opt/start-vault", ""),
+    ],
+)
+def test_a_start_lifts_the_start_limit_of_its_unit(monkeypatch, command, reset):
+    plugin = vault_recovery_request.ActionModule(*[None] * 6)
+    monkeypatch.setattr(plugin, "run_hidden", run := Mock())
+    plugin.perform("start", {}, {"start_command": command}, {})
+    prefix = f"systemctl reset-failed {reset} 2> /dev/null; " if reset else ""
+    run.assert_called_once_with(prefix + command)
+
+
+def test_the_restart_after_the_restore_also_counts_as_the_repair(start):
+    context = start()
+    context.run["repair"] = "MISSED_KEYS"
+    hosts.note_restart(context)
+    assert not context.run["repair"]

@@ -167,12 +167,17 @@ class SiteNode:
         changed = not is_free or self._show(self.service, "ActiveState") != "active"
         if self.writes and changed:
             service_paths.put(str(self._hold_file), None)
+            self._lift_start_limit()
             require(self.run, "systemctl", "enable", "--now", "--", self.service)
             deadline = time.monotonic() + _OPEN_SECONDS
             while not is_in_use(self.data_path / DATABASE) and time.monotonic() < deadline:
                 time.sleep(0.05)
         self.result["node_id"] = self._read_node_id(self._find_server())
         return changed
+
+    def _lift_start_limit(self) -> None:
+        # The packaged units allow three starts in 60 s. The command fails for a unit that systemd has not loaded.
+        self.run(["systemctl", "reset-failed", "--", self.service])
 
     def set_aside(self) -> bool:
         """Move the data of the stopped server to a subdirectory."""
@@ -187,6 +192,7 @@ class SiteNode:
             require(self.run, "systemctl", "stop", "--", self.service)
             wait_until_closed(self.data_path, _STOP_SECONDS)
             write_peers(self.data_path, self.options["peers"])
+            self._lift_start_limit()
             require(self.run, "systemctl", "start", "--", self.service)
         return True
 

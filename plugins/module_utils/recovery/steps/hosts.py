@@ -217,6 +217,12 @@ def request_restart(context: Context) -> list[Operation]:
 
 
 def note_restart(context: Context) -> None:
+    """Record the restart after the restore. It has also repaired a node that missed the keys."""
+    note_repair(context)
+    context.run["repair"] = None
+
+
+def note_repair(context: Context) -> None:
     """Record the restart. Pods need no host, so they restart here."""
     reason = _get_reason(context)
     if context.run["kubernetes"]:
