@@ -5,12 +5,22 @@
 
 from __future__ import annotations
 
+import os
+from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.active_site import find_active_site
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 
 SPEC: dict[str, dict[str, Any]] = {
@@ -19,6 +29,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "strict": {"type": "bool", "default": False},
     "alone": {"type": "bool", "default": False},
 }
+_QUICKLY = {"retries": 0, "connect_timeout": 2, "timeout": 5}
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -34,11 +45,30 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {"failed": True, "msg": f"Cannot use vault_active_site={chosen}: set a or b. Nothing was changed."}
         hosts = {site: list((task_vars or {})["groups"].get(group, ())) for site, group in GROUPS.items()}
         outputs = {answer["item"]: str(answer.get("stdout") or "") for answer in args["answers"]}
+        read_nodes = partial(_read_nodes, (task_vars or {})["hostvars"])
         try:
-            sites, warnings = find_active_site(hosts, outputs, chosen, strict=args["strict"], alone=args["alone"])
+            sites, warnings = find_active_site(
+                hosts, outputs, chosen, strict=args["strict"], alone=args["alone"], read_nodes=read_nodes
+            )
         except CustodesError as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
         for warning in warnings:
             Display().warning(warning)
         Display().display(f"Site {sites['active'].upper()} is active: {', '.join(sites['hosts'])}")
         return {"changed": False, "sites": sites}
+
+
+def _read_nodes(hostvars: Mapping[str, Any], hosts: Sequence[str]) -> dict[str, NodeHealth]:
+    """Return the state of the node on each host, with the connection of a recovery. Return none after an error."""
+    urls = {host: normalize_address(str(url)) for host in hosts if (url := hostvars[host].get("vault_api_addr"))}
+    controller = hostvars["localhost"]
+    ca_cert = controller.get("vault_recovery_ca_cert") or read_variable(os.environ, "CACERT")
+    server_name = controller.get("vault_recovery_tls_server_name") or read_variable(os.environ, "TLS_SERVER_NAME")
+    options = {"tls_server_name": server_name, "resolve": controller.get("vault_recovery_resolve"), **_QUICKLY}
+    try:
+        options["ca_cert"] = controller_path(str(ca_cert)) if ca_cert else None
+        clients = [VaultClient(Connection.from_options(options, url)) for url in urls.values()]
+        return dict(zip(urls, read_cluster(clients).nodes))
+    except (CustodesError, ValueError) as error:
+        Display().warning(f"Cannot compare the data of the sites: {error}")
+        return {}

@@ -6,17 +6,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypedDict
 
 from ..base.errors import ConfigError, FileError
 from ..base.untrusted import load_json
-from .sites import GROUPS, RECORD_FILE, SiteRecord, check_record, choose_newest, get_other, must_stay_stopped
+from .health import NodeHealth
+from .site_copies import list_indexes, recommend_copy
+from .sites import GROUPS, PLAYBOOKS, RECORD_FILE, SiteRecord, check_record, choose_newest, get_other, must_stay_stopped
 
 _ANSWER = re.compile(r"@server ([^\n]*)\n(?:@record(.*))?@end", re.DOTALL)
 """The output of the command in playbooks/tasks/read_sites.yml."""
 _RUNNING = {"active", "activating", "reloading"}
-_PLAYBOOKS = {"a": "fail_back_vault", "b": "fail_over_vault"}
 
 
 class Sites(TypedDict):
@@ -51,6 +52,7 @@ def find_active_site(
     *,
     strict: bool = False,
     alone: bool = False,
+    read_nodes: Callable[[Sequence[str]], Mapping[str, NodeHealth]] = lambda _hosts: {},
 ) -> tuple[Sites, list[str]]:
     """Return the sites and the warnings.
 
@@ -60,6 +62,7 @@ def find_active_site(
         chosen: the site that the operator declares active.
         strict: whether a doubt is an error instead of a warning.
         alone: whether the playbook gives the active site a new Raft history, which the other site cannot follow.
+        read_nodes: returns the state of the nodes on these hosts. Only a refusal needs it.
 
     Raises:
         ConfigError: the inventory is invalid, or the state of the sites does not allow `strict` or `alone`.
@@ -84,10 +87,11 @@ def find_active_site(
         warnings.append(f"Assuming that site {active.upper()} is active, but {doubt}")
     if alone and (names := ", ".join(host for host in hosts[standby] if host in running)):
         # A follower may have applied writes that the recovered site lacks, so it must not stay in the cluster.
-        advice = f"If site {active.upper()} is lost, run {_PLAYBOOKS[standby]} instead: it keeps the newest data. "
+        has_copy = record.get("follows") and not record["outdated"]
+        advice = _advise(read_nodes(hosts[active]), read_nodes(hosts[standby]), standby) if has_copy else ""
         raise ConfigError(
             f"Cannot recover site {active.upper()} while the server of the other site is running on {names}. Nothing "
-            f"was changed. {advice * (bool(record.get('follows')) and not record['outdated'])}To recover site "
+            f"was changed. {advice}To recover site "
             f"{active.upper()}, stop those servers first. A quorum recovery then needs the node IDs of that site's "
             "non-voters in vault_quorum_lost. Afterward, move their data aside, and run deploy_vault to join them."
         )
@@ -101,7 +105,7 @@ def find_active_site(
     ):
         warnings.append(
             f"The server is running on {returned}, where it must stay stopped. It may accept writes that the active "
-            f"site never gets. Run {_PLAYBOOKS[record['active']]} again to stop it."
+            f"site never gets. Run {PLAYBOOKS[record['active']]} again to stop it."
         )
     sites = Sites(
         active=active,
@@ -114,6 +118,16 @@ def find_active_site(
         deployed=[host for host, answer in answers.items() if "deployed" in answer[1].split()],
     )
     return sites, warnings
+
+
+def _advise(own: Mapping[str, NodeHealth], other: Mapping[str, NodeHealth], standby: str) -> str:
+    """Return the sentences that compare a recovery of the active site with a failover."""
+    if any(node.http_status == 200 for node in own.values()):
+        return ""
+    if any(node.initialized for node in own.values()):
+        return f"{recommend_copy(list_indexes(own), list_indexes(other), standby)} "
+    site = get_other(standby).upper()
+    return f"No node of site {site} with data answers this controller. If that site is lost, run {PLAYBOOKS[standby]}. "
 
 
 def _read_records(texts: Mapping[str, str | None]) -> tuple[dict[str, SiteRecord | None], list[str]]:
@@ -133,7 +147,7 @@ def _read_records(texts: Mapping[str, str | None]) -> tuple[dict[str, SiteRecord
 def _find_doubt(record: SiteRecord, standby: list[str], records: Mapping[str, object]) -> str:
     """Return why the record may not be the last word. A failover always reaches the hosts of its target."""
     if not record["complete"]:
-        return f"the switch to site {record['active'].upper()} is unfinished. Run {_PLAYBOOKS[record['active']]} again."
+        return f"the switch to site {record['active'].upper()} is unfinished. Run {PLAYBOOKS[record['active']]} again."
     if standby and not any(host in records for host in standby) and not set(standby) <= set(record["outdated"]):
         return f"no host of the other site answers ({', '.join(standby)}), and a failover may have made it active."
     return ""

@@ -24,6 +24,9 @@ from ..base.untrusted import DataError, check_types
 
 GROUPS = {"a": "vault", "b": "vault_site_b"}
 """The inventory group of each site."""
+
+PLAYBOOKS = {"a": "fail_back_vault", "b": "fail_over_vault"}
+"""The playbook that makes each site active."""
 RECORD_FILE, FORMAT = "/etc/custodes/site.json", 1
 STAGE_DIRECTORY = "/var/lib/custodes-standby"
 """The directory store in which a host of a stopped site keeps the newest snapshots."""

@@ -13,6 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.active_
     find_active_site,
     get_active_hosts,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.site_plan import Host, plan_deployment
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
 
@@ -69,6 +70,21 @@ class TestActiveSite:
         find_active_site(NAMES, answers(answer("active"), answer(follows=True)), alone=True)
         with pytest.raises(ConfigError, match="fail_over_vault"):
             find_active_site(NAMES, answers(answer(), answer("active", follows=True)), "a", alone=True)
+
+    @pytest.mark.parametrize(
+        ("survivor", "advice"),
+        [(70, "Recommended: recover_vault_quorum"), (50, "Recommended: fail_over_vault"), (None, "Cannot tell")],
+    )
+    def test_refusal_recommends_the_newer_copy(self, survivor, advice):
+        indexes = {"a1": survivor, "b1": 40, "b2": 50}
+        nodes = {host: NodeHealth(host, True, initialized=True, raft_committed_index=n) for host, n in indexes.items()}
+        with pytest.raises(ConfigError, match=advice):
+            find_active_site(
+                NAMES,
+                answers(answer(), answer("active", follows=True)),
+                alone=True,
+                read_nodes=lambda hosts: {host: nodes[host] for host in hosts if host in nodes},
+            )
 
     def test_refuses_a_host_in_both_groups(self):
         with pytest.raises(ConfigError, match="b1"):
