@@ -98,7 +98,7 @@ options:
     type: str
   end:
     description:
-      - End of the window. Defaults to the start of the recovery in O(recovery).
+      - End of the window. Defaults to the start of the recovery in O(recovery), or to the fence of a failover.
     type: str
   overlap:
     description:

@@ -86,7 +86,8 @@ def _parse_option(name: str, value: object) -> float:
 
 def _build_window(options: Mapping[str, Any], recovery: Mapping[str, Any]) -> Window:
     start = _parse_option("start", options["start"] or (recovery.get("snapshot") or {}).get("taken_at"))
-    end = _parse_option("end", options["end"] or recovery.get("started_at"))
+    fenced_at = (recovery.get("failover") or {}).get("fenced_at")
+    end = _parse_option("end", options["end"] or fenced_at or recovery.get("started_at"))
     if not 0 <= end - start <= MAX_DAYS * DAY or not 0 <= options["overlap"] <= DAY:
         raise AuditError(
             f"Cannot review {format_exact_time(start)} to {format_exact_time(end)}: the end must be up to {MAX_DAYS} "

@@ -69,9 +69,11 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     rto = (datetime.fromisoformat(readable) - started).total_seconds() if readable else None
     late = (now - started).total_seconds() > run_result.objective
     taken_at = snapshot.get("taken_at")
-    rpo = (started - datetime.fromisoformat(taken_at)).total_seconds() if taken_at else None
-    rpo = None if rpo is not None and rpo < 0 else rpo
     failover = data.get("failover") or {}
+    # The old site of a failover can accept writes until the fence.
+    last_write = datetime.fromisoformat(failover.get("fenced_at") or data["started_at"])
+    rpo = (last_write - datetime.fromisoformat(taken_at)).total_seconds() if taken_at else None
+    rpo = None if rpo is not None and rpo < 0 else rpo
     # A planned failover takes its snapshot after the last write.
     rpo = 0.0 if failover.get("stopping") else rpo
     rpo_objective = run_result.rpo_objective
@@ -124,6 +126,9 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["failover"] = {
             name: failover[name] for name in ("to", "planned", "follows", "moves", "lost", "returned")
         }
+        record["failover"]["fenced_at"] = failover.get("fenced_at")
+        record["failover"]["missing_entries"] = failover.get("missing_entries")
+        record["failover"]["set_aside"] = [f"{host}:{path}" for host, path in data.get("outdated_data", {}).items()]
     return record
 
 
@@ -140,9 +145,19 @@ def is_lossless(record: RecoveryRecord) -> bool:
 
 def describe_loss(record: RecoveryRecord) -> str:
     """Return which acknowledged writes a failover has lost."""
+    failover = record["failover"]
+    missing = failover.get("missing_entries")
+    if is_lossless(record) and failover["returned"]:
+        return f"those that {', '.join(failover['returned'])} may have accepted after the failover"
     if is_lossless(record):
         return "none, because the change was planned"
-    return "those that had not reached the new site" if record["failover"]["follows"] else "those since the snapshot"
+    if not failover["follows"]:
+        return "those between the snapshot and the fence"
+    if missing is None:
+        return "unknown, because too few nodes of the old site have reported their Raft index"
+    if missing:
+        return f"those in at least {missing} Raft entries, which had not reached the new site"
+    return "none, because the new site has reached the Raft index of the old site"
 
 
 def list_other_safety_snapshots(record: RecoveryRecord) -> list[str]:

@@ -7,7 +7,7 @@ import json
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AuditError
-from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import _read_recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import _build_window, _read_recovery
 
 UNPLANNED, PLANNED, FOLLOWS = {"planned": False, "follows": False}, {"planned": True}, {"follows": True}
 
@@ -33,3 +33,10 @@ def test_the_newest_restore_that_lost_writes_counts(tmp_path, failovers, day):
 def test_a_planned_failover_has_no_window(tmp_path):
     with pytest.raises(AuditError):
         find(tmp_path, PLANNED)
+
+
+@pytest.mark.parametrize(("failover", "seconds"), [({}, 31), ({"fenced_at": "2026-01-01T00:01:05.000+00:00"}, 65)])
+def test_the_window_of_a_failover_ends_at_the_fence(failover, seconds):
+    record = {"snapshot": {"taken_at": "2026-01-01T00:00:00Z"}, "started_at": "2026-01-01T00:00:31Z"}
+    window = _build_window({"start": None, "end": None, "overlap": 0}, {**record, "failover": failover})
+    assert window.end - window.start == seconds

@@ -10,7 +10,6 @@ The directory and the operator were replaced in these samples.
 
 import json
 import shutil
-from datetime import datetime, timezone
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import _read_recovery
@@ -56,12 +55,13 @@ def fail_over(start, directory, sites, until):
 
 def resume(start, vault, directory, product, until):
     sample = SAMPLES / f"failover_{product.lower()}"
-    old = copy(sample / "journal.json", directory / "journal.json", last_at=datetime.now(timezone.utc).isoformat())
+    old = copy(sample / "journal.json", directory / "journal.json", last_at="2026-01-01T00:00:00+00:00")
     shutil.copytree(SAMPLES / "snapshot_store", directory / old["failover"]["timestamp"])
     # The names of the lost hosts no longer resolve, so only the journal has the addresses for the fence.
     sites = lose_site_a(vault, product).report(B, record=read_site(str(sample / "site.json")), addresses={})
     state, requests = fail_over(start, directory, sites, until)
-    assert (state["failover"], state["lock_id"]) == (old["failover"], old["lock_id"])
+    assert old["failover"].items() <= state["failover"].items()
+    assert state["lock_id"] == old["lock_id"]
     assert state["steps"][: len(old["steps"])] == old["steps"]
     assert [(one["host"], one["options"]["actions"][:2], one["options"]["addresses"]) for one in requests["fence"]] == [
         (host, ["record", "fence"], ["192.0.2.1", "192.0.2.2"]) for host in B

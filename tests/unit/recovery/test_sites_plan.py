@@ -31,6 +31,7 @@ class Sites:
                 reachable=True,
                 http_status=200 if name == "a1" else 429,
                 initialized=True,
+                sealed=False,
                 product=product,
                 cluster_id="prod",
                 seal={"type": "shamir", "threshold": 3},
@@ -245,9 +246,10 @@ def test_the_clients_are_blocked_only_after_every_check_and_the_old_site_stops_b
 
 def test_an_unplanned_failover_fences_first_and_moves_the_clients_after_the_canaries(sites):
     plan = sites.kill(A).plan(lost=A)
-    take_over, votes = (Step.PROMOTE_COPY, Step.MOVE_VOTES) if plan["follows"] else (Step.RESTORE, Step.WAIT_REDUNDANT)
+    promote = (Step.PROMOTE_COPY, Step.POSTCHECK, Step.MOVE_VOTES, Step.RUN_COMMAND)
+    restore = (Step.RESTORE, Step.POSTCHECK, Step.RUN_COMMAND, Step.WAIT_REDUNDANT)
 
-    assert is_in_order(walk(plan), Step.CONFIRM_SITES, Step.FENCE, take_over, Step.POSTCHECK, Step.RUN_COMMAND, votes)
+    assert is_in_order(walk(plan), Step.CONFIRM_SITES, Step.FENCE, *(promote if plan["follows"] else restore))
 
 
 @pytest.mark.parametrize(

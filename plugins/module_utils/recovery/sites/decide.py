@@ -41,8 +41,9 @@ def _list_steps(state: State, observe: Callable[[], recovery.Cluster]) -> Iterat
         yield Step.ASK_CONFIRMATION
     if run["asks_key_shares"] and not plan["restores"]:
         yield Step.ASK_KEY_SHARES
+    is_confirmed = Step.CONFIRM_SITES.code in run["done"]
     # The operator may need minutes. Meanwhile, the old site can return.
-    if run["asks_confirmation"]:
+    if {Step.ASK_CONFIRMATION.code, Step.ASK_KEY_SHARES.code} & set(run["done"]) and not is_confirmed:
         yield Step.INSPECT_SITES_AGAIN
     yield from (Step.CONFIRM_SITES, Step.CLEAR_TARGET, Step.OPEN_TARGET)
     if not plan["hands_over"]:
@@ -67,7 +68,7 @@ def _restore(state: State, observe: Callable[[], recovery.Cluster]) -> Iterator[
 
 def _take_over(state: State) -> Iterator[Step]:
     plan = state["run"]["sites"]
-    # After a promotion the clients can return at once. Otherwise they follow the leader, which moves with the votes.
+    # A promoted node already leads. Otherwise the leader moves with the votes, so the canaries come after that.
     moves_first = plan["follows"] and not plan["promotes"]
     if plan["promotes"]:
         yield Step.PROMOTE_COPY
@@ -80,5 +81,9 @@ def _take_over(state: State) -> Iterator[Step]:
     if state.get("dynamic_canaries"):
         yield Step.ISSUE_CREDENTIALS
     yield Step.POSTCHECK
+    # The user's command may hang, and the cluster must not wait for it with one voter.
+    if plan["follows"]:
+        yield Step.MOVE_VOTES
     yield from _AFTER_CANARIES
-    yield Step.MOVE_VOTES if plan["follows"] else Step.WAIT_REDUNDANT
+    if not plan["follows"]:
+        yield Step.WAIT_REDUNDANT

@@ -25,7 +25,7 @@ from ...vault.sites import STAGE_DIRECTORY
 
 LAST_SNAPSHOT = "last.snap"
 _PARENT = "/var/tmp"  # noqa: S108 - the name of the directory in it is random
-_STAGED = {"taken_at": str, "cluster_id": str, "passport": {"key_id": str}}
+_STAGED = {"taken_at": str, "index": int, "cluster_id": str, "passport": {"key_id": str}}
 
 
 def find_staged() -> dict[str, Any] | None:

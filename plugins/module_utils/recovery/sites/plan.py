@@ -15,6 +15,7 @@ from typing import Any
 from ...base.errors import RecoveryError
 from ...vault.health import NodeHealth
 from ...vault.products import OPENBAO
+from ...vault.site_copies import list_indexes, recommend_copy
 from ...vault.sites import GROUPS, choose_newest, get_other
 from ..origin import FAILED
 from ..state import Failover, SitePlan
@@ -78,9 +79,70 @@ class Planner:
             default=None,
         )
 
+    @property
+    def _electorate(self) -> list[Member]:
+        """The hosts that vote while the record is complete."""
+        return [member for member in self.current if member.site == self.record["active"]]
+
+    def _list_unsealed(self) -> list[Member]:
+        return [member for member in self._electorate if member.health.sealed is False]
+
+    def _is_majority(self, members: Sequence[Member]) -> bool:
+        return len(members) * 2 > len(self._electorate)
+
+    @property
+    def may_elect(self) -> bool:
+        """Whether the active site has no leader, but enough unsealed nodes to elect one."""
+        is_untouched = self.record["complete"] and not self.earlier.get("stopping")
+        return self.leader is None and is_untouched and self._is_majority(self._list_unsealed())
+
+    def _check_election(self) -> Iterator[str]:
+        alive = [member for member in self._list_unsealed() if member.name not in self.lost]
+        if self.may_elect and not self.is_settled and self._is_majority(alive):
+            yield (
+                f"A majority of {self.old_site} is running and unsealed ({_list(alive)}), but has elected no leader. "
+                "That site is not lost: read the logs of these nodes, and check the network between them. To give it "
+                f"up and accept the loss of writes, add -e vault_failover_lost={','.join(_names(self._electorate))}"
+            )
+
+    def _list_returned(self) -> list[Member]:
+        """Return the outdated hosts that this run stops, and whose server may have accepted writes."""
+        running = [one for one in self.outdated if one.report.get("running") and one in self.others and not self.fences]
+        # A blocked host was not stopped at the fence. Nobody knows for how long its server has run since then.
+        unwatched = [
+            one
+            for one in self.outdated
+            if one in self.target and (one.name in self.record["blocked"] or not one.report["held"])
+        ]
+        with_data = [one for one in unwatched if one.report["peers"] and not self.is_settled]
+        return [one for one in self.outdated if one in with_data or one in running]
+
+    def _read_old_indexes(self) -> dict[str, int]:
+        return list_indexes({one.name: one.health for one in self.others if one in self._electorate})
+
+    def _knows_last_write(self) -> bool:
+        """Return whether the voters that report no index are too few to acknowledge a write without the others."""
+        peers = [one.report["peers"] for one in self.target]
+        counts = [sum(not peer.get("non_voter") for peer in known) for known in peers]
+        voters = max([len(self._electorate), *counts])
+        silent = voters - len(self._read_old_indexes())
+        return silent * 2 <= voters
+
+    def _advise(self) -> str:
+        """Return which copy is newer, if the old site has lost its quorum but not all of its nodes."""
+        survivors = [one for one in self.others if one in self._electorate and one.health.initialized]
+        if self.planned or self.is_committed or not survivors:
+            return ""
+        copies = list_indexes({one.name: one.health for one in self.target if one in self.current})
+        if self.restores:
+            staged = self.staged or {}
+            copies = {staged["host"]: staged["index"]} if staged.get("index") else {}
+        return recommend_copy(self._read_old_indexes(), copies, self.to)
+
     def plan(self, *, accepts_seal: bool, has_other_snapshot: bool) -> SitePlan:
         """Return the plan. Raises RecoveryError with every reason against it."""
         problems = list(self._check_hosts()) or [
+            *self._check_election(),
             *self._check_loss(),
             *self._check_state(has_other_snapshot),
             *self._check_fence(),
@@ -105,7 +167,12 @@ class Planner:
             "to_reset": _names([member for member in self.target if member in self.outdated]),
             "to_start": _names([one for one in self.target if one in self.outdated or not one.report["running"]]),
             "to_stop": _names(reachable if self.fences else returned),
-            "returned": [] if self.fences else _names([one for one in returned if one.report["running"]]),
+            "returned": _names(self._list_returned()),
+            "voters": _names(self.target),
+            "left_out": [one.name for one in self.others if one.site == self.to],
+            "old_indexes": self._read_old_indexes(),
+            "knows_last_write": self._knows_last_write(),
+            "advice": self._advise(),
             "to_block": _names(self.unreachable if self.fences else []),
             "addresses": self._find_addresses(),
             "staged": self.staged if self.restores and not self.planned else None,
@@ -244,11 +311,22 @@ def describe(plan: SitePlan, to: str, age: str) -> list[str]:
     ]
     pause = "one election" if plan["follows"] else "the restore"
     kind = f"PLANNED: no acknowledged write is lost, and the clients wait for {pause}."
+    if plan["returned"]:
+        kind = f"PLANNED: {site} gets every write of {old_site}, and the clients wait for {pause}."
     if not plan["planned"]:
         loss = "that had not reached it" if plan["follows"] else "since the snapshot"
         kind = f"UNPLANNED, because {old_site} has no leader. The writes {loss} are lost."
     lines = [f"The active site stays {site}." if plan["settled"] else f"Make {site} the active site. {kind}"]
     lines += [f"  {number}. {text}" for number, text in enumerate((text for is_due, text in steps if is_due), 1)]
+    if plan["left_out"]:
+        count = len(plan["voters"])
+        tolerance = "" if count > 2 else " It will not tolerate the loss of a node."
+        lines.append(
+            f"WARNING: without {', '.join(plan['left_out'])}, {site} will have {count} voter{'s' * (count != 1)}."
+            f"{tolerance}"
+        )
+    if plan["advice"]:
+        lines.append(f"WARNING: a node of {old_site} is alive. {plan['advice']}")
     if plan["to_block"]:
         lines.append(
             f"WARNING: while {old_site} is unreachable, it can still accept writes and rotate database passwords. "
@@ -262,6 +340,6 @@ def describe(plan: SitePlan, to: str, age: str) -> list[str]:
 def describe_returned(hosts: Sequence[str]) -> str:
     """Return the finding about hosts of the old site whose server runs again."""
     return (
-        f"The old site has run again with its outdated data, on {', '.join(hosts)}. It may have accepted writes and "
-        "rotated database passwords."
+        f"The failover has left outdated data on {', '.join(hosts)}, and the server there was not kept stopped. It may "
+        "have accepted writes that the active site lacks, and rotated database passwords."
     )

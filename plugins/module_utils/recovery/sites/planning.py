@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, suppress
 from dataclasses import replace
@@ -29,6 +30,11 @@ from ..steps import prepare
 from . import requests
 from .plan import Member, Planner, describe
 from .requests import get_facts, get_node_ids, get_plan, get_target, get_urls
+
+_ELECTION_SECONDS = 60.0
+"""With the servers' default timings, an election takes up to 15 s, and a split vote needs another one."""
+
+_REPLICATION_SECONDS = 15.0
 
 
 def note_inspection(context: Context) -> None:
@@ -77,13 +83,31 @@ def _observe(context: Context) -> list[Member]:
     ]
 
 
+def _await_election(context: Context) -> Planner:
+    """Return the view of both sites, after the active site has had the time to elect a leader, if it can."""
+    settings = context.settings
+
+    def look() -> Planner:
+        return Planner(_observe(context), settings.failover_to, settings.failover_lost, context.state.get("failover"))
+
+    planner = look()
+    seconds = min(_ELECTION_SECONDS, settings.wait_timeout)
+    deadline = time.monotonic() + seconds
+    if planner.may_elect:
+        context.say([f"A majority of the active site is unsealed. Waiting up to {seconds:g} s for its leader."])
+    while planner.may_elect and time.monotonic() < deadline:
+        time.sleep(0.25)
+        planner = look()
+    return planner
+
+
 def _make_plan(context: Context) -> tuple[SitePlan, list[Member]]:
-    settings, members = context.settings, _observe(context)
-    planner = Planner(members, settings.failover_to, settings.failover_lost, context.state.get("failover"))
+    settings = context.settings
+    planner = _await_election(context)
     has_other_snapshot = bool(settings.store) or settings.snapshot != "latest"
     return planner.plan(
         accepts_seal="seal_key" in settings.accepted_risks, has_other_snapshot=has_other_snapshot
-    ), members
+    ), list(planner.members)
 
 
 def plan(context: Context) -> None:
@@ -159,7 +183,29 @@ def _check_leader(context: Context) -> bool:
             f"Cannot move the votes: autopilot does not report {', '.join(behind)} as healthy. Wait until these nodes "
             "follow the leader. If they cannot, and you accept the loss of writes, stop the other site first."
         )
+    followers = [host for host in running if get_urls(context, [host])[0] not in sealed]
+    if found["record"]["complete"] and not get_facts(context) and not found["settled"]:
+        _check_replication(context, followers)
     return not voters.find_next_change(state, list(ids.values()))
+
+
+def _check_replication(context: Context, followers: list[str]) -> None:
+    """Fail unless the followers reach the leader's index. Autopilot is content with their heartbeats."""
+    urls = get_urls(context, [get_plan(context)["leader"], *followers])
+    wanted = read_health(context.pollers(urls)[0]).raft_applied_index or 0
+    deadline = time.monotonic() + min(_REPLICATION_SECONDS, context.settings.wait_timeout)
+    while True:
+        nodes = read_cluster(context.pollers(urls)).nodes[1:]
+        behind = [host for host, node in zip(followers, nodes) if (node.raft_committed_index or 0) < wanted]
+        if not behind:
+            return
+        if time.monotonic() >= deadline:
+            raise RecoveryError(
+                f"Cannot move the votes: the leader's Raft index {wanted} does not reach {', '.join(behind)}. With "
+                "these nodes as voters, the cluster could lose its quorum. Check that the leader can connect to their "
+                "cluster port, and read their logs."
+            )
+        time.sleep(0.25)
 
 
 def _get_staged_age(context: Context) -> float | None:
@@ -202,10 +248,11 @@ def confirm(context: Context) -> None:
                 f"Cannot unseal the nodes with {count} distinct key shares: they need {context.plan['key_threshold']}. "
                 "Enter enough key shares, or set vault_recovery_key_shares."
             )
-    if context.run["asks_confirmation"]:
-        now = _make_plan(context)[0]
-        if any(now.get(name) != found.get(name) for name in ("planned", "record", "to_reset", "to_stop", "to_block")):
-            raise RecoveryError("The sites have changed since the plan. Run the playbook again to see the new plan.")
+    now = _make_plan(context)[0]
+    decisive = ("planned", "promotes", "record", "to_reset", "to_stop", "to_block", "returned")
+    if any(now.get(name) != found.get(name) for name in decisive):
+        raise RecoveryError("The sites have changed since the plan. Run the playbook again to see the new plan.")
+    found["leader"] = now["leader"]
     seals = [(host, context.run["site_reports"][host]["seal"]) for host in get_target(context)]
     checks = [{"name": f"the seal key is usable on {host}", **seal} for host, seal in seals]
     earlier = get_facts(context)
@@ -214,11 +261,15 @@ def confirm(context: Context) -> None:
         "planned": found["planned"],
         "follows": found["follows"],
         "lost": sorted({*earlier.get("lost", ()), *found["to_block"]}),
-        "returned": sorted({*earlier.get("returned", ()), *found["returned"]}),
+        "returned": sorted({*earlier.get("returned", ()), *found["returned"], *context.state.get("outdated_data", ())}),
         "moves": earlier.get("moves") or not found["settled"],
         "timestamp": earlier.get("timestamp") or requests.get_timestamp(),
         "checks": checks,
     }
+    # After the fence, the old nodes are stopped and report nothing.
+    if found["promotes"] and (now["old_indexes"] or "old_indexes" not in earlier):
+        facts["old_indexes"] = now["old_indexes"]
+        facts["knows_last_write"] = now["knows_last_write"]
     if found["restores"]:
         make_directory(context.directory / facts["timestamp"])
     context.record(

@@ -93,5 +93,7 @@ def note_roll_back(context: Context) -> None:
     if (context.directory / INIT_FILE).exists():
         archive_keys(context.directory / INIT_FILE)
     failure["message"] += " The old site is still active and serves its clients. The other site is stopped again."
+    for host, path in context.state.get("outdated_data", {}).items():
+        failure["message"] += f" The outdated data of {host} is in {path}."
     failure["needs_logs"] = False
     context.record("Roll back", {**NEW_NODES, "stopped": [], "failover": None})

@@ -5,24 +5,19 @@
 
 from __future__ import annotations
 
-import os
 import shlex
-import subprocess
 from collections.abc import Callable, Mapping
+from datetime import datetime, timezone
 
 from ...base.errors import RecoveryError
-from ...base.redaction import Redactor
-from ...base.text import shorten_output
 from ...vault.cluster import read_cluster, wait_for
-from ...vault.server_log import hide_credentials
 from ..context import Context
 from ..origin import PASSED
 from ..state import Operation, Step
 from . import planning, requests, snapshots, take_over
+from .command import run_shell
 from .plan import RUNBOOK, describe_returned
 from .requests import get_facts, get_plan, get_urls, require, save_facts
-
-_COMMAND_SECONDS = 300
 
 
 def describe_host(context: Context, host: str) -> dict[str, str]:
@@ -30,6 +25,14 @@ def describe_host(context: Context, host: str) -> dict[str, str]:
     service, data_path = (context.run["site_reports"][host][name] for name in ("service", "data_path"))
     commands = {f"{verb}_command": f"systemctl {verb} {shlex.quote(service)}" for verb in ("stop", "start")}
     return {"service": service, "data_path": data_path, **commands}
+
+
+def note_clear(context: Context) -> None:
+    """Keep where the data of the returned hosts is, because it may have writes that no other node has."""
+    paths = {one["item"]["host"]: one["backup_path"] for one in context.answers if one.get("backup_path")}
+    returned = {host: path for host, path in paths.items() if host in get_facts(context)["returned"]}
+    context.save({"outdated_data": {**context.state.get("outdated_data", {}), **returned}})
+    require("set the outdated data aside")(context)
 
 
 def note_open(context: Context) -> None:
@@ -51,6 +54,9 @@ def note_fence(context: Context) -> None:
             f"Cannot fence the old site: {', '.join(alive)} still answers after its unit has stopped. Check "
             "vault_recovery_service, and that vault_api_addr is the address of that node alone."
         )
+    has_stopped_server = any(context.run["site_reports"][host]["running"] for host in found["to_stop"])
+    if context.answers and (has_stopped_server or "fenced_at" not in get_facts(context)):
+        save_facts(context, {"fenced_at": datetime.now(timezone.utc).isoformat(timespec="milliseconds")})
     _wait_started(context)
 
 
@@ -66,23 +72,7 @@ def run_command(context: Context) -> None:
     if not command or not get_facts(context)["moves"]:
         return
     variables = {"VAULT_ACTIVE_SITE": context.settings.failover_to, "VAULT_ACTIVE_NODES": " ".join(context.nodes)}
-    try:
-        # The shell reads the command from its input, because the command may contain a secret.
-        result = subprocess.run(  # pylint: disable=ansible-bad-function
-            ["/bin/sh", "-s"],
-            input=f"{{\n{command}\n}} < /dev/null\n".encode(),
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            env={**os.environ, **variables},
-            timeout=_COMMAND_SECONDS,
-            check=False,
-        )
-        output = hide_credentials(Redactor({"command": command}).text(result.stdout.decode(errors="replace")))
-        problem = (
-            result.returncode and f"failed with status {result.returncode}: {shorten_output(output) or 'no output'}"
-        )
-    except subprocess.TimeoutExpired:
-        problem = f"did not end within {_COMMAND_SECONDS} s"
+    problem = run_shell(command, variables)
     context.run["command_problem"] = context.hide(f"vault_failover_command {problem}") if problem else ""
     context.record("Move the clients", problem=context.run["command_problem"])
 
@@ -96,7 +86,11 @@ def conclude(context: Context) -> None:
     checks = [check for check in state.get("checks", ()) if check["name"] != "the source cluster is not running"]
     own = [*facts["checks"], {"name": "the old site is fenced", "result": PASSED, "detail": fence}]
     own = own if facts["lost"] or get_plan(context)["to_stop"] else own[:-1]
-    actions = [f"{describe_returned(facts['returned'])} It is stopped now. {RUNBOOK}"] if facts["returned"] else []
+    actions = []
+    if facts["returned"]:
+        paths = ", ".join(f"{host}:{path}" for host, path in state.get("outdated_data", {}).items())
+        outcome = f"That data is set aside in {paths}." if paths else "It is stopped now."
+        actions.append(f"{describe_returned(facts['returned'])} {outcome} {RUNBOOK}")
     if facts["lost"]:
         actions.append(f"Keep {', '.join(facts['lost'])} switched off. If they return, they must be stopped. {RUNBOOK}")
     context.save({"checks": [*own, *(check for check in checks if check not in own)]})
@@ -113,7 +107,7 @@ STEPS: Mapping[Step, Callable[[Context], None]] = {
     Step.PLAN_SITES: planning.plan,
     Step.INSPECT_SITES_AGAIN: planning.note_inspection,
     Step.CONFIRM_SITES: planning.confirm,
-    Step.CLEAR_TARGET: require("set the outdated data aside"),
+    Step.CLEAR_TARGET: note_clear,
     Step.OPEN_TARGET: note_open,
     Step.FENCE: note_fence,
     Step.CHOOSE: snapshots.choose,

@@ -10,7 +10,7 @@ from ...vault import voters
 from ...vault.cluster import wait_for
 from ..context import Context
 from ..page import REDUNDANCY_STEP
-from ..state import Operation
+from ..state import Failover, Operation
 from ..steps import verify
 from . import requests
 from .requests import get_facts, get_node_ids, get_plan, get_urls, require, save_facts
@@ -35,12 +35,21 @@ def request_promotion(context: Context) -> list[Operation]:
         raise RecoveryError(f"Cannot find the most advanced copy: {', '.join(silent)} reports no Raft index.")
     indexes = {host: (node.raft_committed_index or 0, node.raft_applied_index or 0) for host, node in zip(hosts, nodes)}
     best = get_facts(context).get("promoted") or max(hosts, key=indexes.__getitem__)
-    save_facts(context, {"promoted": best})
+    if "promoted" not in get_facts(context):
+        save_facts(context, {"promoted": best, "missing_entries": count_missing(get_facts(context), indexes[best][0])})
     context.record("Choose the most advanced copy", node=best, indexes=[f"{host}={indexes[host][0]}" for host in hosts])
     peers = [{**peer, "non_voter": False} for peer in reports[best]["peers"] if peer["id"] == ids[best]]
     if not peers:
         raise RecoveryError(f"Cannot promote {best}: its node ID '{ids[best]}' is not in its Raft configuration.")
     return [requests.on(context, best, ["promote"], peers=peers)]
+
+
+def count_missing(facts: Failover, index: int) -> int | None:
+    """Return how many Raft entries of the old site a copy with this index is known to lack, or None if unknown."""
+    newest = max(facts.get("old_indexes", {}).values(), default=0)
+    if newest > index:
+        return newest - index
+    return 0 if facts.get("knows_last_write") else None
 
 
 def _unseal(context: Context, urls: list[str]) -> None:
