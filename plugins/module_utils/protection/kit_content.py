@@ -6,9 +6,10 @@
 from __future__ import annotations
 
 import os
+import posixpath
 import re
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -99,10 +100,13 @@ _SEAL_OPTIONS = {
 _FORBIDDEN = re.compile(r"(vault_\w*|root_)?token|\w*key_shares|\w*seal_credentials|(unseal|recovery)_keys\w*")
 _OUTSIDE_FILES = ("kubeconfig", "cert_auth_public_key", "cert_auth_private_key")
 _COLLECTION_FILES = (
-    *("LICENSE", "meta/runtime.yml", "meta/*requirements.txt", LOCK, f"{RUNBOOKS}/*.md", "playbooks/tasks/*.yml"),
+    *("LICENSE", "meta/runtime.yml", "meta/*requirements.txt", LOCK, "playbooks/tasks/*.yml"),
     *("plugins/**/*.py", "plugins/**/*.j2", "roles/*/templates/*", "roles/*/files/*", "roles/*/tasks/**/*.yml"),
     *("roles/*/defaults/main.yml", "roles/*/vars/main.yml", "roles/*/handlers/main.yml", "roles/*/meta/*.yml"),
+    *("docs/runbooks/**/*.md", "docs/guides/*.md", "docs/reference/*.md", "roles/*/README.md"),
 )
+"""The kit omits docs/examples, because users put their own secrets into those files."""
+_RELATIVE_LINK = re.compile(r"!?\[(?P<text>[^][]*)\]\((?![a-z]+:)(?P<path>[^)#\s]+)[^)\s]*\)")
 
 
 @dataclass(frozen=True, repr=False)
@@ -279,4 +283,16 @@ def read_collection(root: Path) -> dict[str, bytes]:
     for path in root.glob("playbooks/*.yml"):
         if path.is_file() and f" custodes.security_dr.{path.stem}".encode() in (content := path.read_bytes()):
             files[f"playbooks/{path.name}"] = content
-    return files
+    pages = {name: _replace_dead_links(name, data, files) for name, data in files.items() if name.endswith(".md")}
+    return {**files, **pages}
+
+
+def _replace_dead_links(name: str, page: bytes, copied: Container[str]) -> bytes:
+    """Return a Markdown page in which each link to a file outside of `copied` is text that names the file."""
+
+    def replace(link: re.Match[str]) -> str:
+        target = posixpath.normpath(posixpath.join(posixpath.dirname(name), link["path"]))
+        return link[0] if target in copied else f"{link['text']} (`{target}` in the full collection)"
+
+    text = page.decode(errors="surrogateescape")
+    return _RELATIVE_LINK.sub(replace, text).encode(errors="surrogateescape")

@@ -5,6 +5,7 @@
 
 import json
 import os
+import re
 import shutil
 import sys
 from dataclasses import replace
@@ -270,6 +271,7 @@ def test_the_copy_of_a_clone_has_none_of_its_private_files(source):
     expected = read_all(source)
     names = (".venv/a.py", ".git/config", "tests/a.py", "inventory", "vault-kit/kit.json", "playbooks/secrets.yml")
     plant(source, dict.fromkeys((*names, "playbooks/group_vars/all.yml", "roles/a/files/.password"), "private"))
+    plant(source, {"docs/examples/rollout/drill.yml": "private"})
     (source / "playbooks/recover-vault.yml").symlink_to("recover_vault.yml")
     assert read_collection(source) == expected
 
@@ -284,6 +286,26 @@ def test_the_copy_has_all_that_runs_and_all_that_the_page_names():
     named = {f"{RUNBOOKS}/{entry.runbook}" for entry in ENTRY_POINTS if entry.runbook}
     named |= {LOCK, *(f"playbooks/{entry.playbook}.yml" for entry in ENTRY_POINTS)}
     assert (running | named) - read_collection(ROOT).keys() == set()
+
+
+def find_links(page):
+    return re.findall(r"\]\((?!https?:)([^)#\s]+)", page.read_text())
+
+
+def test_no_relative_link_in_a_kit_is_dead(path):
+    kit.write_kit(path, REQUEST, Cipher(), ROOT, check_mode=False)
+    links = [(page, link) for page in path.rglob("*.md") for link in find_links(page)]
+    assert [(page.name, link) for page, link in links if not (page.parent / link).is_file()] == []
+    runbook = f"{RUNBOOKS}/vault-lost.md"
+    assert find_links(path / "collections" / COLLECTION / runbook) == find_links(ROOT / runbook)
+    assert not kit.write_kit(path, REQUEST, Cipher(), ROOT, check_mode=True)["changed"]
+
+
+def test_a_link_to_a_file_that_the_kit_omits_becomes_its_path(source):
+    kept = "[b](b.md#c) [d](#d) [e](https://example.com/e)"
+    plant(source, {"docs/guides/a.md": f"{kept} [vars](../examples/vars.yml)", "docs/guides/b.md": ""})
+    page = read_collection(source)["docs/guides/a.md"].decode()
+    assert page == f"{kept} vars (`docs/examples/vars.yml` in the full collection)"
 
 
 @pytest.mark.parametrize(
