@@ -36,7 +36,7 @@
         __active_site_strict: "{{ not hostvars['localhost'].vault_recovery_nodes | default([]) }}"
         __active_site_alone: "{{ __active_site_strict }}"
 
-# plugins/module_utils/recovery/decide.py decides what each step does.
+# plugins/module_utils/recovery/restore/decide.py decides what each step does.
 - name: Recover Vault
   hosts: localhost
   strategy: ansible.builtin.linear

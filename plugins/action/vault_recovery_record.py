@@ -21,8 +21,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses
     has_credentials,
     normalize_address,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock, process, report
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import describe_invalid_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import custom_playbook
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import cluster_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
+    describe_invalid_nodes,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import RunResult
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import FAILED, RECOVERED
 
 STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]
 SPEC: dict[str, dict[str, Any]] = {
@@ -71,7 +76,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         options["nodes"] = [normalize_address(url) for url in options["nodes"] or ()]
         now = datetime.now(timezone.utc)
         writes = not self._task.check_mode
-        recovery = process.Recovery(Path(options["directory"]).absolute(), writes)
+        recovery = custom_playbook.Recovery(Path(options["directory"]).absolute(), writes)
         try:
             if options["state"] == "started":
                 if problem := describe_invalid_nodes([*filter(has_credentials, options["nodes"])], "nodes"):
@@ -90,13 +95,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 return recovery.step(options["step"], options["detail"], options["facts"], now)
             if options["state"] == "discarded":
                 return recovery.discard(now)
-            status = report.RECOVERED if options["state"] == "finished" else report.FAILED
+            status = RECOVERED if options["state"] == "finished" else FAILED
             options["problem"] = Redactor(None).text(options["problem"] or "")
             names = ("objective", "rpo_objective", "problem", "failed_task", "versions")
             details: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}
-            result = recovery.end(
-                report.RunResult(status, **details), now, options["logs"], options["require_canaries"]
-            )
-            return process.write_metrics(options["metrics_file"], result, now) if writes else result
+            result = recovery.end(RunResult(status, **details), now, options["logs"], options["require_canaries"])
+            return custom_playbook.write_metrics(options["metrics_file"], result, now) if writes else result
         except (RecoveryError, FileError) as error:
             return {"failed": True, "msg": Redactor(options).text(str(error)), "error_type": type(error).__name__}

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run steps of a recovery on the controller. The procedure is in module_utils/recovery/procedure.py."""
+"""Run steps of a recovery on the controller. The procedures are in module_utils/recovery."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.context import Terminal, hide_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal, hide_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
     Host,
     Settings,
     normalize_lists,

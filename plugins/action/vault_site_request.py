@@ -16,7 +16,10 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_request
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.context import hide_secrets, make_connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import (
+    hide_secrets,
+    make_connection,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import authenticate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 

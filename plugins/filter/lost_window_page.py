@@ -11,7 +11,7 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import kinds
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import duration
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import duration
 
 DOCUMENTATION = r"""
 name: lost_window_page

@@ -61,7 +61,10 @@ locks:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pods import lock_pods, release_lease
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.pod_locks import (
+    lock_pods,
+    release_lease,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 
 

@@ -161,16 +161,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultMissedRestoreError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import check_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import (
     check_audit_stanzas,
-    check_lock,
     gather_peers,
     inspect_target,
     restore,
     verify_expected,
     wait_for_nodes,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.verified_upload import before_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.verified_upload import before_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 
 

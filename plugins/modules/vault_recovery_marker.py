@@ -74,7 +74,10 @@ import time
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.marker import check_marker, create_marker
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.marker import (
+    check_marker,
+    create_marker,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 
 

@@ -76,7 +76,7 @@ leases:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import check_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.postcheck import check_cluster
 
 
 def main() -> None:

@@ -199,8 +199,9 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import check_origin
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.planner import plan_recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.observation import plan_recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.origin import check_origin
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 
 FLAGS = ("verify_with_key_shares", "replace_with_key_shares", "generate_root_enabled", "allow_other_product")
@@ -241,6 +242,7 @@ def main() -> None:
         return plan_recovery(
             clients,
             Path(options["directory"]),
+            Journal.load(Path(options["directory"])),
             options["snapshot"],
             options["confirm"],
             {host: free for host, free in zip(options["hosts"], options["free_bytes"]) if free >= 0},

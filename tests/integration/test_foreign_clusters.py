@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     CustodesError,
     VaultAuthError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import inspect_target
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import inspect_target
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import canaries, operator
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for, wait_for_peers

@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.ho
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.names import CANARY, MARK
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host, find_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import check_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.postcheck import check_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle, auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient

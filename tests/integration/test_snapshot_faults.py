@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import upload as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection

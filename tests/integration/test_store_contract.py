@@ -24,7 +24,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RefusedError,
     StoreError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store, unlock_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import (
+    lock_store,
+    unlock_store,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import OPTIONS
 from azure.storage.blob import generate_container_sas

@@ -19,9 +19,11 @@ import time
 import warnings
 from dataclasses import dataclass, replace
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import restore
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.verified_upload import VerifiedUpload
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import data_steps as restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.verified_upload import (
+    VerifiedUpload,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 
 from .playbook import Finished

@@ -15,16 +15,13 @@ from pathlib import Path
 from unittest import mock
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_inspection import inspect_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_nodes
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.directory import (
-    back_up_data,
-    wait_until_closed,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host, Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.inspection import inspect_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.raft_data import back_up_data, wait_until_closed
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import search_log
 
 from .playbook import Finished, Origin

@@ -30,8 +30,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring im
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import PortForward
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import data_steps as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient

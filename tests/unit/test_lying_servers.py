@@ -25,7 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net import de
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.spool import Spool
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.certificate import loopback_certificate
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import Endpoint, fetch_peer_chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import login
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import new_login as login
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection

@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import report as recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary as recovery
 from lab.situations import read_rules
 
 ROOT = Path(__file__).resolve().parents[2]

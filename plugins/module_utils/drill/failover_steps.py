@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Optional
 
 from ..base.errors import DrillError, FileError
-from ..recovery.journal import Journal
-from ..recovery.origin import NOT_CHECKED
+from ..node.check_results import NOT_CHECKED
+from ..recovery.engine.journal import Journal
 from ..vault.sites import choose_newest
 from .part import result_from_failure
 from .procedure import Code, Step

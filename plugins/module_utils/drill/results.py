@@ -12,7 +12,7 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from ..recovery.record import RecoveryRecord
+from ..recovery.report.record import RecoveryRecord
 
 Result = dict[str, Any]
 """Measured value, measurements, evidence and findings of a drill part."""

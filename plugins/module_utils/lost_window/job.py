@@ -23,7 +23,7 @@ from ..base.formats import check_format
 from ..base.text import escape_line
 from ..base.times import format_exact_time, normalize_time, parse_exact_time
 from ..base.untrusted import DataError, check_types
-from ..recovery.formats import read_record
+from ..recovery.report.record import read_record
 from ..snapshot.manifest import Manifest, known_dependencies, taken_by
 from ..vault.client import VaultClient
 from . import access, summary

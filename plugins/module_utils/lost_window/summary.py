@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ..recovery.report import duration
+from ..recovery.report.summary import duration
 from . import kinds
 from .cluster import COMPARABLE
 from .record import ReviewRecord

@@ -24,7 +24,7 @@ from ..backup.download import take_snapshot
 from ..base.errors import CustodesError, EscrowError, VaultError, VaultUnreachableError
 from ..base.files import explain, new_file
 from ..base.paths import discard_tree, make_directory
-from ..recovery.restore import restore
+from ..recovery.restore.upload import restore
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest
 from ..vault import operator

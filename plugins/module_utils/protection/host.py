@@ -16,8 +16,8 @@ from typing import Any, TypedDict
 
 from ..base.errors import RecoveryError
 from ..base.files import read_json, read_secret
-from ..recovery.server_config import read_options
-from ..recovery.server_process import find_data_directory, find_server, find_unit, read_main_pid
+from ..node.server_config import read_options
+from ..node.server_process import find_data_directory, find_server, find_unit, read_main_pid
 from ..stores import open_store
 from ..stores.options import parse_stores
 from ..vault.products import read_variable

@@ -1,5 +1,5 @@
 ---
-# The options of the procedure. plugins/module_utils/recovery/settings.py has their types, and the default for `none`.
+# The options of the procedure. plugins/module_utils/recovery/engine/settings.py has their types, and the default for `none`.
 __vault_quorum_options:
   quorum: true
   quorum_lost: "{{ vault_quorum_lost }}"

@@ -1,5 +1,5 @@
 ---
-# The play has localhost first, and then both sites. plugins/module_utils/recovery/sites/decide.py has the order of the steps.
+# The play has localhost first, and then both sites. plugins/module_utils/recovery/failover/decide.py has the order of the steps.
 - name: Change the active site
   block:
     - name: Begin the change of the site

@@ -1,5 +1,5 @@
 ---
-# The options of the procedure. plugins/module_utils/recovery/settings.py has their types.
+# The options of the procedure. plugins/module_utils/recovery/engine/settings.py has their types.
 __vault_recovery_options:
   nodes: "{{ vault_recovery_nodes }}"
   kubernetes: "{{ vault_recovery_kubernetes }}"

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import find_risks
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.risks import find_risks
 from lab import archives
 from unit.backup.test_fetch import DAY, add
 from unit.backup.test_job import serve, world  # noqa: F401 - world is a fixture

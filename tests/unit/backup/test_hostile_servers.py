@@ -28,8 +28,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json, write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import TransitSigner
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import cluster_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
     Origin,
     build_manifest,

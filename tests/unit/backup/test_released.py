@@ -32,9 +32,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     NewerFormatError,
     RecoveryError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.node import export
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.sites import export
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from unit.backup.test_job import world  # noqa: F401
 from unit.backup.test_sites import estate  # noqa: F401

@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.descri
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import explain_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.diagnosis import explain_key_shares
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.encrypted import EncryptedStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from lab import archives

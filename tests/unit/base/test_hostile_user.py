@@ -32,7 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault i
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import append_to_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import temporary_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import JOURNAL_FILE, Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import JOURNAL_FILE, Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from unit.local_attacker import run_as
 

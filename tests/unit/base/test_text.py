@@ -17,7 +17,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import rollout
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_markdown
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import report, risks
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary as report
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import risks
 from lab.drill_records import sample_records
 from markdown_it import MarkdownIt
 from unit.recovery.test_report import make_record

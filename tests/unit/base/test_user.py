@@ -12,12 +12,12 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.user import user_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
-    FAILED,
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import (
     RunResult,
     build_record,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import FAILED
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import taken_by
 from unit.backup.world import NOW
 

@@ -5,9 +5,10 @@
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure, restore
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
 from unit.vault.fake import URL
 
 
@@ -15,7 +16,7 @@ from unit.vault.fake import URL
 def start(vault, tmp_path, monkeypatch):
     """Return a function that starts a run in `tmp_path` with these settings, and returns its context."""
     monkeypatch.setattr(playbook_lock, "_start_keeper", lambda *_arguments: None)
-    monkeypatch.setattr(restore, "is_alive", lambda *_arguments: True)
+    monkeypatch.setattr(journal, "is_alive", lambda *_arguments: True)
 
     def start_run(**options):
         settings = Settings(**{"directory": str(tmp_path), "snapshot": "/backups", "nodes": [URL], **options})

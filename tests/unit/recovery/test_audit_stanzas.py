@@ -7,9 +7,11 @@
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.requirements import find_missing_stanzas
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_config import read_config
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_config import read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.requirements import (
+    find_missing_stanzas,
+)
 
 MAIN, SECOND = 'audit "file" "main"', 'audit "file" "second"'
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import (
     lock_cluster,
     unlock_cluster,
 )

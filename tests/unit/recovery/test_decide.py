@@ -4,7 +4,8 @@
 """Test the order of the steps of a recovery."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.decide import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Node, Restart, Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.decide import (
     can_rejoin,
     decide,
     may_be_hung,
@@ -12,7 +13,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.deci
     nodes_to_stop,
     restart_reason,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Node, Restart, Step
 
 EMPTY, JOINED, DOWN = Node(up=True, empty=True), Node(up=True), Node(up=False)
 PREFLIGHT = "choose inspect lock plan check_risks"

@@ -7,7 +7,7 @@ import os
 import select
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.sites.command import run_shell
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.command import run_shell
 
 pytestmark = pytest.mark.slow
 

@@ -4,7 +4,7 @@
 """Run a failover while the sites change, and compare its claims with what it knows. Both sites are simulated."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import describe_loss
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import describe_loss
 from unit.recovery.test_report import make_record
 from unit.recovery.two_sites import A, B, TwoSites
 

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.requirements import login_problems
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.login_check import login_problems
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 
 

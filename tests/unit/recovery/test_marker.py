@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.marker import TTL, check_marker
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.marker import TTL, check_marker
 from unit.modules.runner import Runner, for_vault
 from unit.vault.fake import OTHER, URL, Answer, FakeVault, errors, node
 

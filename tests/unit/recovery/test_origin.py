@@ -16,11 +16,8 @@ from typing import Any
 
 import certifi
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import (
-    check_origin,
-    query_node,
-    query_nodes,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_node, query_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.origin import check_origin
 from lab.pki import Authority
 from unit.closed_port import CLOSED
 

@@ -17,14 +17,15 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.page import MAX_LENGTH, printable
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import process
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import JOURNAL_FILE, Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.page import html
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
-    FAILED,
-    RECOVERED,
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import custom_playbook as process
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import JOURNAL_FILE, Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import (
     RunResult,
     build_record,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.html_page import html
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import FAILED, RECOVERED
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import (
     markdown,
     summary_lines,
     verdict,

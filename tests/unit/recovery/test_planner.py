@@ -16,8 +16,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RecoveryError,
     VaultConfigError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import INIT_FILE, Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.planner import plan_recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import INIT_FILE, Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.observation import plan_recovery
 from unit.vault.fake import OTHER, URL, Answer, Clock, FakeVault, RecordedRequest, down, errors, node
 
 ROOT = "hvs.temporary-cluster"
@@ -34,6 +34,7 @@ def run(vault: FakeVault, clock: Clock, tmp_path: Path) -> Any:
         return plan_recovery(
             clients,
             tmp_path,
+            Journal.load(tmp_path),
             SNAPSHOT,
             confirm,
             free_bytes or {},

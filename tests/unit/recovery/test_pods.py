@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import KubectlError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pods import lock_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.pod_locks import lock_pods
 
 
 @pytest.mark.parametrize("writes", [True, False])

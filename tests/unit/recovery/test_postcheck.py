@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import Postcheck
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.postcheck import Postcheck
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.survey import Survey
 from unit.vault.fake import URL, FakeVault, errors
 

@@ -10,8 +10,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.plan_summary import describe_plan
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.preflight import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.plan import (
     CONTINUE,
     INITIALIZE,
     NOTHING,
@@ -21,7 +20,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pref
     PlanInputs,
     plan,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.requirements import FREE_SPACE_FACTOR
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.plan_summary import describe_plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.requirements import (
+    FREE_SPACE_FACTOR,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from hypothesis import given
 from hypothesis import strategies as st

@@ -8,10 +8,13 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_request
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary_lines
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Node
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import end, hosts, prepare, quorum
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common import end_steps as end
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Node
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import rebuild_steps as quorum
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import summary_lines
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import host_steps as hosts
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import preflight_steps as prepare
 from unit.recovery.test_report import make_record
 from unit.vault.fake import URL
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.nodes import Node, find_node_id
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.preflight import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.plan import (
     NOTHING,
     RECOVER,
     REJOIN,

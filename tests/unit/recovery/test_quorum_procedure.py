@@ -9,12 +9,12 @@ from pathlib import Path
 from unittest import mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import check
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import observation as check
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.decide import decide
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host, Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from unit.recovery.test_quorum_preflight import DATA, STATES
 

@@ -21,16 +21,18 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, NewerFormatError
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job as lost_window
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import marker, node_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.decide import restart_reason
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.planner import plan_recovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.process import Recovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import preflight as quorum
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import RECOVERED, RunResult
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Restart
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import prepare
+from ansible_collections.custodes.security_dr.plugins.module_utils.node import lock as node_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.custom_playbook import Recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Restart
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import plan as quorum
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import RunResult
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import RECOVERED
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import marker
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import preflight_steps as prepare
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.decide import restart_reason
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.observation import plan_recovery
 from unit.modules.runner import Runner
 from unit.recovery import test_quorum_preflight as quorum_nodes
 from unit.vault import fake
@@ -71,7 +73,17 @@ def resume(source, directory):
 
 def plan(vault, clock, directory, snapshot, now):
     return plan_recovery(
-        [vault.client()], directory, snapshot, "", {}, 0, True, clock.sleep, clock.monotonic, lambda: now
+        [vault.client()],
+        directory,
+        Journal.load(directory),
+        snapshot,
+        "",
+        {},
+        0,
+        True,
+        clock.sleep,
+        clock.monotonic,
+        lambda: now,
     )
 
 

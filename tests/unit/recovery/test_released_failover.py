@@ -13,8 +13,8 @@ import shutil
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import _read_recovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import read_site, write_site
 from unit.recovery.test_released import RELEASED, copy
 from unit.recovery.test_sites_plan import A, B, Sites

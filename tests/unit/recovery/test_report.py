@@ -12,13 +12,17 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.record import RecordedSnapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
-    FAILED,
-    RECOVERED,
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import (
     RunResult,
     build_record,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import (
+    FAILED,
+    RECOVERED,
+    RecordedSnapshot,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import (
     duration,
     markdown,
     summary_lines,

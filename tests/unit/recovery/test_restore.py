@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultSealedError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import (
     RestoreResult,
     inspect_target,
     restore,

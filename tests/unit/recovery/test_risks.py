@@ -20,19 +20,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultConfigError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_time
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import node_checks, server_process
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.diagnosis import explain_failure
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.node import checks as node_checks
+from ansible_collections.custodes.security_dr.plugins.module_utils.node import server_process
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.checks import (
     check_plugin,
     creatable_directories,
     create_directory,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import find_risks
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_config import (
-    ServerConfig,
-    read_config,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_config import ServerConfig, read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.diagnosis import explain_failure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.risks import find_risks
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import DEPENDENCIES
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import SCHEMA
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import HEALTH_CODES

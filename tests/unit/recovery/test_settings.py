@@ -6,7 +6,7 @@
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host
 from unit.planted_secrets import SECRET
 from unit.vault.fake import OTHER, URL
 

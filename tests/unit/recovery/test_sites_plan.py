@@ -7,9 +7,13 @@ from dataclasses import replace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.sites.decide import decide
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.sites.plan import Member, Planner, describe
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.state import Node, Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Node, Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.decide import decide
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.plan import (
+    Member,
+    Planner,
+    describe,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
 

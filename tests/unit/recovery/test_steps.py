@@ -13,11 +13,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RecoveryError,
     VaultApiError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import context as context_module
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.preflight import INITIALIZE, REPLACE
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.steps import prepare, restore, verify
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.verified_upload import mark_unchanged
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import context as context_module
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import data_steps as restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import preflight_steps as prepare
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import verify_steps as verify
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.plan import INITIALIZE, REPLACE
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.verified_upload import (
+    mark_unchanged,
+)
 from unit.vault.fake import URL, errors, node
 
 NODE = "https://vault-1.example.com:443"

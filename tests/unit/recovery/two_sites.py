@@ -3,9 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Two simulated sites of three hosts, against which a test runs the procedure of a failover."""
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedure
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
 from unit.vault import fake
 

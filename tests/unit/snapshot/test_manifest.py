@@ -24,15 +24,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotMismatchError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.page import html
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.preflight import PlanInputs, plan
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
-    RECOVERED,
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import (
     RunResult,
     build_record,
-    markdown,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.html_page import html
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import RECOVERED
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import markdown
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.plan import PlanInputs, plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader, verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
     MAX_LENGTH,

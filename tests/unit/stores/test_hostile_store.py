@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settin
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.take import Upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import _find_existing
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from unit.backup.test_fetch import DAY, add
 from unit.backup.world import CLUSTER_ID, NOW, MemoryStore

@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotMismatchError,
     StoreError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore

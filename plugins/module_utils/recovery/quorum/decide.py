@@ -6,8 +6,8 @@
 
 from __future__ import annotations
 
-from ..state import State, Step
-from .preflight import NOTHING, RECOVER
+from ..engine.facts import State, Step
+from .plan import NOTHING, RECOVER
 
 TITLES = {
     1: "Read the Raft data of every node",

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
-from .directory import BACKUP_PREFIXES
+from ...node.raft_data import BACKUP_PREFIXES
 from .nodes import Node, find_node_id
 
 

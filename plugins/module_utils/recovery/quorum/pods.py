@@ -16,8 +16,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...base.errors import KubectlError, QuorumError
+from ...node.raft_data import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, find_peers
 from ...vault.statefulset import StatefulSet
-from .directory import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, find_peers
 
 COPY_TIMEOUT = 900.0
 """Seconds to read or to copy a database."""

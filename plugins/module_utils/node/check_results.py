@@ -1,0 +1,8 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The results that a check can have, as the record of a recovery shows them."""
+
+from __future__ import annotations
+
+PASSED, FAILED, NOT_CHECKED = "passed", "failed", "not checked"

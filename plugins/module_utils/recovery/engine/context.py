@@ -1,0 +1,217 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the steps of a recovery share: the settings, the journal, clients for the nodes, and the terminal."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timezone
+from functools import cached_property
+from pathlib import Path
+from typing import Any, TypeVar, cast
+
+from ...base.errors import VaultConfigError, VaultError
+from ...base.redaction import Redactor, list_values, mask_values
+from ...base.secret_values import clean_secret
+from ...base.text import escape_message, escape_result
+from ...vault import auth
+from ...vault.client import VaultClient
+from ...vault.connection import Connection
+from ...vault.generate_root import generate_root
+from ...vault.operator import revoke
+from ...vault.statefulset import StatefulSet, open_statefulset
+from .facts import Node, Run, RunPlan, State
+from .journal import Journal, check_lock
+from .settings import Settings
+
+_Value = TypeVar("_Value")
+_SECRET_OPTIONS = (
+    *("token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token", "secret_key", "session_token"),
+    *("service_account_key", "access_token", "account_key", "sas_token", "age_identity", "proxies"),
+)
+"""Options of the login and of the stores."""
+
+
+@dataclass(frozen=True)
+class Terminal:
+    """Functions that show a text and a warning to the operator."""
+
+    say: Callable[[str], None]
+    warn: Callable[[str], None]
+
+
+@dataclass
+class Context:
+    """One call of the procedure. Only the journal outlives it.
+
+    Attributes:
+        answers: results of the operations of the step's request, each with its operation in ``item``.
+        outcome: fields for the result of the call.
+        cleanup: runs at the end of the call.
+        tokens: root tokens that this call has generated or read. Messages must not show them.
+    """
+
+    settings: Settings
+    journal: Journal
+    terminal: Terminal
+    answers: list[dict[str, Any]] = field(default_factory=list)
+    outcome: dict[str, Any] = field(default_factory=dict)
+    cleanup: ExitStack = field(default_factory=ExitStack)
+    tokens: list[str] = field(default_factory=list, repr=False)
+
+    @property
+    def state(self) -> State:
+        """The facts in the journal."""
+        return cast("State", self.journal.data)
+
+    @property
+    def run(self) -> Run:
+        """The progress of this run. The procedure saves it after each step."""
+        return self.state["run"]
+
+    @property
+    def plan(self) -> RunPlan:
+        """The plan, which is empty until the step PLAN."""
+        return self.run.get("plan", {})
+
+    @property
+    def nodes(self) -> list[str]:
+        """The addresses of the nodes. The first node is restored, or is a survivor."""
+        return self.run.get("nodes") or self.state["nodes"]
+
+    @property
+    def running(self) -> list[str]:
+        """The nodes that this recovery has not stopped."""
+        return [url for url in self.nodes if url not in self.state.get("stopped", ())]
+
+    @property
+    def directory(self) -> Path:
+        """The directory of the recovery."""
+        return self.journal.directory
+
+    @cached_property
+    def statefulset(self) -> StatefulSet:
+        """The StatefulSet, if the nodes are pods. Raises KubectlError."""
+        return open_statefulset(self.run["kubernetes"])
+
+    def save(self, facts: State | None = None) -> None:
+        """Write the journal. Raises FileError, also if ansible-playbook was killed and another run may own the file."""
+        check_lock(self.run["lock"])
+        self.journal.record_facts(**(facts or {}))
+
+    def record(self, name: str, facts: State | None = None, **detail: Any) -> None:
+        """Save facts, and add a line to the steps of the record. Raises FileError."""
+        check_lock(self.run["lock"])
+        self.journal.add(name, self.clean(detail), datetime.now(timezone.utc), facts or {})
+
+    def connection(self, url: str, namespace: str = "") -> Connection:
+        """Return the connection to a node. Vault accepts most requests of a recovery only in the root namespace."""
+        return make_connection(self.settings, url, namespace, self.run["kubernetes"])
+
+    def client(self, url: str, token: str | None = None) -> VaultClient:
+        """Return a client for a node."""
+        return VaultClient(self.connection(url), token)
+
+    def pollers(self, urls: Sequence[str], token: str | None = None) -> list[VaultClient]:
+        """Return clients for a loop that waits for the nodes, and therefore needs no retries."""
+        return [VaultClient(replace(self.connection(url), retries=0), token) for url in urls]
+
+    def observe(self) -> dict[str, Node]:
+        """Ask each node that is an inventory host whether it is up and empty."""
+
+        def read(url: str) -> Node:
+            try:
+                client = VaultClient(replace(self.connection(url), retries=0, connect_timeout=2.0, timeout=5.0))
+                status, health = client.status("sys/health")
+            except VaultConfigError:
+                # The node responds, for example with an untrusted certificate. The plan reports that.
+                return Node(up=True)
+            except VaultError:
+                return Node(up=False)
+            return Node(up=True, empty=status == 501 and health.get("initialized") is False)
+
+        with ThreadPoolExecutor(16) as pool:
+            return dict(zip(self.run["hosts"], pool.map(read, self.run["hosts"])))
+
+    @contextmanager
+    def root_token(self, key_shares: Sequence[str], cancel_existing: bool = True) -> Iterator[str]:
+        """Generate a root token on the leader, and revoke it at the end of the block. Raises VaultError."""
+        leader = self.client(self.nodes[0]).for_listed_leader(self.running, 30)
+        token, restore = generate_root(leader, key_shares, cancel_existing), self.state.get("restore")
+        self.tokens.append(token)
+        try:
+            yield token
+        finally:
+            try:
+                # A restore deletes all tokens.
+                if restore == "done" or self.state.get("restore") != "done":
+                    revoke(VaultClient(leader.connection, token))
+            except VaultError as error:
+                self.warn(
+                    f"Cannot revoke a root token that this recovery generated ({error}). Find the token with 'vault "
+                    "list auth/token/accessors' and revoke it by its accessor."
+                )
+
+    @cached_property
+    def _login(self) -> Mapping[str, Any]:
+        return self.settings.login or {"token": self.cleanup.enter_context(self.root_token(self.settings.shares))}
+
+    @property
+    def login_namespace(self) -> str:
+        """The namespace of the login. It can differ from that of the canaries."""
+        login = self.settings.login
+        return str(login.get("namespace", self.settings.namespace) or "") if login else ""
+
+    def session(self, login: Mapping[str, Any] | None = None) -> AbstractContextManager[VaultClient]:
+        """Log in to the restored cluster, by default with a root token if no login is set. Raises VaultError."""
+        return auth.session(self.connection(self.nodes[0], self.login_namespace), login or self._login)
+
+    def say(self, lines: Sequence[str]) -> None:
+        """Show lines to the operator."""
+        if lines:
+            self.terminal.say(escape_message(self._redactor.text("\n".join(lines))))
+
+    def warn(self, message: str) -> None:
+        """Show a warning to the operator."""
+        self.terminal.warn(self.hide(message))
+
+    def hide(self, message: object) -> str:
+        """Return a message or an error without secrets."""
+        return hide_secrets(self.settings, mask_values(str(message), self.tokens))
+
+    def clean(self, value: _Value) -> _Value:
+        """Return the answer of a server or a store without secrets and without control characters."""
+        return cast("_Value", escape_result(self._redactor.result(value)))
+
+    @cached_property
+    def _redactor(self) -> Redactor:
+        return _make_redactor(self.settings)
+
+
+def make_connection(
+    settings: Settings, url: str, namespace: str, kubernetes: dict[str, Any] | None = None
+) -> Connection:
+    """Return the connection to a node."""
+    options = {name: settings.auth.get(name) for name in ("cert_auth_public_key", "cert_auth_private_key")}
+    options |= {"ca_cert": settings.ca_cert or None, "tls_server_name": settings.tls_server_name}
+    options |= {"resolve": settings.resolve, "kubernetes": kubernetes, "namespace": namespace}
+    return Connection.from_options(options, url)
+
+
+def _make_redactor(settings: Settings) -> Redactor:
+    return Redactor({"stores": settings.stores, "url": settings.transit_url, "command": settings.log_command})
+
+
+def hide_secrets(settings: Settings, message: str) -> str:
+    """Return a message without the secrets of the settings, because a server can quote them."""
+    nested = [options.get(name) for options in (settings.auth, *settings.stores) for name in _SECRET_OPTIONS]
+    secrets = list_values([settings.shares, settings.target_key_shares, settings.target_token, nested])
+    secrets += list_values(settings.typed_token or "")
+    secrets += list_values([*map(clean_secret, secrets)])
+    masked = mask_values(_make_redactor(settings).text(message), [*secrets, *map(escape_message, secrets)])
+    return escape_message(masked)

@@ -1,0 +1,135 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Build the record of a recovery from its journal."""
+
+from __future__ import annotations
+
+import platform
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any
+
+from ...base.renamed import STEP_DETAILS, with_earlier_keys
+from ...base.user import user_name
+from ...snapshot.chosen import ChosenSnapshot
+from ...snapshot.manifest import known_product
+from ...vault.products import VAULT, name_product
+from ..engine.facts import PostcheckResult
+from ..engine.journal import Journal
+from .record import RECORD_FORMAT, RECOVERED, RecoveryRecord, Step
+
+
+@dataclass(frozen=True)
+class RunResult:
+    """Result of one recovery run, as reported by the playbook.
+
+    Attributes:
+        status: RECOVERED or FAILED.
+        objective: recovery time objective in seconds.
+        rpo_objective: maximum age of the snapshot in seconds, or None if there is no objective.
+        problem: the reason for the failure.
+        failed_task: the name of the task that failed.
+        versions: versions of Ansible and other programs, by name.
+    """
+
+    status: str
+    objective: float
+    rpo_objective: float | None = None
+    problem: str | None = None
+    failed_task: str | None = None
+    versions: Mapping[str, Any] = field(default_factory=dict)
+
+
+def build_record(journal: Journal, run_result: RunResult, now: datetime) -> RecoveryRecord:
+    """Return the record of a recovery whose run ends now."""
+    data = journal.data
+    started = datetime.fromisoformat(data["started_at"])
+    # Use the restored snapshot, or the selected snapshot if the restore has not run yet.
+    snapshot: ChosenSnapshot = data.get("snapshot") or data.get("chosen") or ChosenSnapshot()
+    recovered = run_result.status == RECOVERED
+    # Ignore readable_at if the recovery failed. It can be set even then: the static canaries were read, and a later run
+    # or a dynamic canary failed afterward.
+    readable = data.get("readable_at") if recovered else None
+    rto = (datetime.fromisoformat(readable) - started).total_seconds() if readable else None
+    late = (now - started).total_seconds() > run_result.objective
+    taken_at = snapshot.get("taken_at")
+    failover = data.get("failover") or {}
+    # The old site of a failover can accept writes until the fence.
+    last_write = datetime.fromisoformat(failover.get("fenced_at") or data["started_at"])
+    rpo = (last_write - datetime.fromisoformat(taken_at)).total_seconds() if taken_at else None
+    rpo = None if rpo is not None and rpo < 0 else rpo
+    # A planned failover takes its snapshot after the last write.
+    rpo = 0.0 if failover.get("stopping") else rpo
+    rpo_objective = run_result.rpo_objective
+    restored = recovered or journal.restore == "done"
+    product = data.get("product") or known_product(snapshot.get("manifest") or {}) or VAULT
+    steps: list[Step] = data["steps"]
+    server = ", ".join(data.get("server_versions") or [])
+    record: RecoveryRecord = {
+        "format": RECORD_FORMAT,
+        "status": run_result.status,
+        "product": product,
+        "problem": run_result.problem and name_product(run_result.problem, product),
+        "failed_task": run_result.failed_task,
+        "started_at": data["started_at"],
+        "finished_at": now.isoformat(timespec="milliseconds"),
+        "nodes": data["nodes"],
+        "cluster_id": data.get("restored_cluster_id") or (snapshot.get("manifest") or {}).get("cluster_id"),
+        "runs": data["runs"],
+        "operator": f"{user_name()}@{platform.node()}",
+        "versions": {**run_result.versions, **({"server": server} if server else {})},
+        "snapshot": {
+            "path": snapshot.get("path"),
+            "store": snapshot.get("store"),
+            "taken_at": snapshot.get("taken_at"),
+            "index": snapshot.get("index"),
+            "sha256": snapshot.get("sha256"),
+            "size": snapshot.get("size"),
+            "manifest": snapshot.get("manifest"),
+            "restore_test": snapshot.get("restore_test"),
+        },
+        "rejected_snapshots": [_describe_rejection(rejection) for rejection in snapshot.get("rejected") or []],
+        "safety_snapshot": data.get("safety_snapshot"),
+        "restore": journal.restore,
+        "rpo_seconds": None if rpo is None else round(rpo, 3),
+        "rpo_objective_seconds": rpo_objective,
+        "rpo_met": None if not restored or rpo is None or rpo_objective is None else rpo <= rpo_objective,
+        "rto_seconds": None if rto is None else round(rto, 3),
+        "rto_objective_seconds": run_result.objective,
+        "rto_met": rto <= run_result.objective if rto is not None else False if late and not recovered else None,
+        "redundant": data.get("redundant"),
+        "checks": data.get("checks") or [],
+        "required_actions": [name_product(message, product) for message in _list_actions(data)],
+        "risks": data.get("risks") or [],
+        "postcheck": data.get("postcheck") or PostcheckResult(problems=[], unchecked=[], leases=[]),
+        "secrets": data.get("secrets") or [],
+        "dynamic_canaries": data.get("dynamic_canaries") or [],
+        "steps": [{**step, "detail": with_earlier_keys(step["detail"], STEP_DETAILS)} for step in steps],
+    }
+    if failover:
+        record["failover"] = {
+            name: failover[name] for name in ("to", "planned", "follows", "moves", "lost", "returned")
+        }
+        record["failover"]["fenced_at"] = failover.get("fenced_at")
+        record["failover"]["missing_entries"] = failover.get("missing_entries")
+        record["failover"]["set_aside"] = [f"{host}:{path}" for host, path in data.get("outdated_data", {}).items()]
+    return record
+
+
+def _describe_rejection(rejection: Mapping[str, Any]) -> dict[str, str]:
+    """Return the address and the problem of a snapshot that was not used."""
+    return {
+        "path": rejection.get("path") or f"{rejection['store']}/{rejection['name']}",
+        "problem": rejection["problem"],
+    }
+
+
+def _list_actions(journal: Mapping[str, Any]) -> list[str]:
+    """Return a message for each part of the recovered cluster that does not work."""
+    node_problems = [f"Found before the restore: {message}" for message in journal.get("node_problems") or []]
+    if journal.get("generate_root_enabled"):
+        node_problems.append("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
+    node_problems += (journal.get("failover") or {}).get("actions", ())
+    return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]

@@ -1,0 +1,223 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The recovery record, as JSON, as Markdown and as lines for the terminal."""
+
+from __future__ import annotations
+
+from ...base import textfile
+from ...base.renamed import STEP_DETAILS
+from ...base.text import escape_line, escape_markdown, markdown_row
+from ...snapshot.manifest import known_dependencies
+from .record import RECOVERED, RecoveryRecord, Step
+
+BEGIN_RESTORE = "Begin the restore"
+RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
+
+
+def render_metrics(record: RecoveryRecord, finished_at: float) -> str:
+    """Return the metrics of a recovery record in the Prometheus text format. `finished_at` is a Unix time."""
+    # The node distinguishes the files of several clusters on one controller.
+    labels = {"result": record["status"], "node": min(record["nodes"], default="")}
+    family = ("last_run_timestamp_seconds", "End of the last recovery.", [(labels, finished_at)])
+    return textfile.render_gauges("custodes_recovery_", [family])
+
+
+def get_kind(record: RecoveryRecord) -> str:
+    """Return the name of the procedure for a title."""
+    to = record.get("failover", {}).get("to", "")
+    return {"a": "failback to site A", "b": "failover to site B"}.get(to, "recovery")
+
+
+def is_lossless(record: RecoveryRecord) -> bool:
+    """Return whether the record is that of a planned failover or failback, which has no lost window."""
+    return bool(record.get("failover", {}).get("planned"))
+
+
+def describe_loss(record: RecoveryRecord) -> str:
+    """Return which acknowledged writes a failover has lost."""
+    failover = record["failover"]
+    missing = failover.get("missing_entries")
+    if is_lossless(record) and failover["returned"]:
+        return f"those that {', '.join(failover['returned'])} may have accepted after the failover"
+    if is_lossless(record):
+        return "none, because the change was planned"
+    if not failover["follows"]:
+        return "those between the snapshot and the fence"
+    if missing is None:
+        return "unknown, because too few nodes of the old site have reported their Raft index"
+    if missing:
+        return f"those in at least {missing} Raft entries, which had not reached the new site"
+    return "none, because the new site has reached the Raft index of the old site"
+
+
+def list_other_safety_snapshots(record: RecoveryRecord) -> list[str]:
+    """Return the safety snapshots other than ``safety_snapshot``, oldest first. Each run takes its own."""
+    paths = (step["detail"].get("safety_snapshot") for step in record["steps"])
+    return [path for path in paths if path and path != record["safety_snapshot"]]
+
+
+def duration(seconds: float | None) -> str:
+    """Return a number of seconds as text."""
+    if seconds is None:
+        return "not known"
+    if seconds < 120:
+        return f"{seconds:.1f} s"
+    minutes, rest = divmod(round(seconds), 60)
+    hours, minutes = divmod(minutes, 60)
+    days, hours = divmod(hours, 24)
+    if days:
+        return f"{days} d {hours} h"
+    return f"{hours} h {minutes} min" if hours else f"{minutes} min {rest} s"
+
+
+def step_detail(step: Step) -> str:
+    """Return the details of a step as text. Empty values are omitted."""
+    detail = step["detail"]
+    names = [name for name, value in detail.items() if value and STEP_DETAILS.get(name) not in detail]
+    return ", ".join(f"{name.replace('_', ' ')}: {_format_value(detail[name])}" for name in names)
+
+
+def _format_value(value: object) -> str:
+    if isinstance(value, list):
+        return " ".join(map(str, value))
+    return duration(value) if isinstance(value, float) else str(value)
+
+
+def _find_problem_steps(record: RecoveryRecord) -> list[Step]:
+    """Return the steps that had a problem but did not fail the recovery."""
+    return [step for step in record["steps"] if step["detail"].get("problem")]
+
+
+def get_objective(record: RecoveryRecord, name: str) -> tuple[float | None, float | None, bool | None]:
+    """Return the measured seconds, the limit, and whether the objective (``rto`` or ``rpo``) was met."""
+    if name == "rto":
+        return record["rto_seconds"], record["rto_objective_seconds"], record["rto_met"]
+    return record["rpo_seconds"], record["rpo_objective_seconds"], record["rpo_met"]
+
+
+def verdict(record: RecoveryRecord, name: str) -> str:
+    """Return text that says whether an objective (``rto`` or ``rpo``) was met. All report formats use this text."""
+    measured, _limit, met = get_objective(record, name)
+    if met is not None:
+        return "met" if met else "missed" if measured is not None else "missed, not readable yet"
+    snapshot = record["snapshot"]
+    if name == "rto" or not snapshot["path"]:
+        return "not measured"
+    if measured is None:
+        return "not known: the clocks differ" if snapshot["taken_at"] else "not known"
+    return "no objective" if record["rpo_objective_seconds"] is None else "not restored"
+
+
+def _format_measurement(record: RecoveryRecord, name: str) -> str:
+    """Return the measured time with its objective and the verdict."""
+    measured, objective, _met = get_objective(record, name)
+    outcome = verdict(record, name).replace("missed", "MISSED")
+    limit = "" if objective is None else f"objective {duration(objective)}"
+    if measured is None:
+        return f"{outcome} ({limit})" if limit else outcome
+    return f"{duration(measured)} ({limit}, {outcome})" if limit else duration(measured)
+
+
+def advise(record: RecoveryRecord) -> str:
+    """Return how to find the access that the restore has made valid again. It also holds in a recovery kit."""
+    dependencies = known_dependencies(record["snapshot"]["manifest"] or {})
+    runbook = "The runbook is lost-window.md. A kit's README.md says where; a clone has it in docs/runbooks/disasters."
+    if not dependencies["audit_devices"] and "audit_devices" not in dependencies["unreadable"]:
+        return (
+            "The snapshot has no audit device, so no playbook can list that access. Notify the security team, and "
+            f"withdraw it again from your own records. {runbook}"
+        )
+    return (
+        f"Next, run the playbook custodes.security_dr.review_lost_window (in a kit: review-lost-window.yml). {runbook}"
+    )
+
+
+def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
+    snapshot = record["snapshot"]
+    actions = record["required_actions"]
+    caveat = ", ACTION REQUIRED" if actions else ", not fully checked" if record["postcheck"]["unchecked"] else ""
+    status = record["status"] + (caveat if record["status"] == RECOVERED else "")
+    rows = [("Status", status + (f": {record['problem']}" if record["problem"] else ""))]
+    if "failover" in record and record["status"] == RECOVERED:
+        rows.append(("Active site", record["failover"]["to"].upper()))
+        rows += [("Lost writes", describe_loss(record))] if record["failover"]["moves"] else []
+    # Only a quorum recovery and a failover of OpenBao succeed without a snapshot.
+    if snapshot["path"] or record["status"] != RECOVERED:
+        chosen = f"{snapshot['path']}, taken {snapshot['taken_at'] or 'at an unknown time'}"
+        rows.append(("Snapshot", chosen if snapshot["path"] else "no snapshot was chosen"))
+        rows.append(("Age of the snapshot (RPO)", _format_measurement(record, "rpo")))
+    # During most of a planned change, the old site serves the clients.
+    time_name = "Duration of the change, mostly without an outage" if is_lossless(record) else "Recovery time (RTO)"
+    rows.append((time_name, _format_measurement(record, "rto")))
+    not_tolerant = ": ".join(["NO", *(step["detail"]["problem"] for step in _find_problem_steps(record)[-1:])])
+    redundant = {None: "not known", True: "yes", False: not_tolerant}[record["redundant"]]
+    rows.append(("Tolerates the loss of a node", redundant))
+    if forced := [step["name"] for step in record["steps"] if step["detail"].get("forced")]:
+        # Only with a Shamir seal is a restore forced from its beginning.
+        normal = "yes, which is normal with a Shamir seal"
+        unchecked = "yes, so the server has not checked the snapshot with its seal"
+        rows.append(("Forced restore", normal if BEGIN_RESTORE in forced else unchecked))
+    if not record["secrets"]:
+        placeholder = (
+            "NONE: list canary secrets in vault_recovery_canaries" if record["status"] == RECOVERED else "none yet"
+        )
+        rows.append(("Canaries read", placeholder))
+    rows += [("ACTION REQUIRED", action) for action in actions]
+    rows += [("Not checked", subject) for subject in record["postcheck"]["unchecked"]]
+    if record["status"] == RECOVERED and snapshot["path"] and not is_lossless(record):
+        rows.append(("Security", f"Access that was withdrawn after the snapshot is valid again. {advise(record)}"))
+    if record["safety_snapshot"]:
+        rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
+    rows += [("Safety snapshot of another run", path) for path in list_other_safety_snapshots(record)]
+    rows += [(f"Rejected snapshot {item['path']}", item["problem"]) for item in record["rejected_snapshots"]]
+    return rows
+
+
+def summary_lines(record: RecoveryRecord) -> list[str]:
+    """Return the table of the steps and the result, for the terminal."""
+    width = max([42, *(len(step["name"]) for step in record["steps"])])
+    lines = [f"{'Step':<{width}} {'seconds':>8}"]
+    for step in record["steps"]:
+        name = step["name"] if record["runs"] == 1 else f"{step['name']} (run {step['run']})"
+        lines.append(escape_line(" ".join(f"{name:<{width}} {step['seconds']:>8.1f}".splitlines())))
+    return [*lines, *result_lines(record)]
+
+
+def result_lines(record: RecoveryRecord) -> list[str]:
+    """Return the canaries and the verdicts, for the terminal."""
+    lines = []
+    for path in dict.fromkeys(secret["path"] for secret in record["secrets"]):
+        reads = [secret for secret in record["secrets"] if secret["path"] == path]
+        if nodes := ", ".join(secret["node"] for secret in reads if secret["readable"]):
+            lines.append(f"{path} at {nodes}: readable")
+        lines += [f"{path} at {one['node']}: NOT READABLE: {one['problem']}" for one in reads if not one["readable"]]
+    lines += [f"{name}: {value}" for name, value in _build_verdict_rows(record)]
+    return [escape_line(" ".join(line.splitlines())) for line in lines]
+
+
+def markdown(record: RecoveryRecord) -> str:
+    """Return the record as a Markdown page for the incident records."""
+    title = escape_markdown(f"{record['product']} {get_kind(record)} of {record['started_at']}")
+    lines = [f"# {title}", "", "| | |", "| --- | --- |"]
+    rows = [*_build_verdict_rows(record), ("Operator", record["operator"]), ("Runs", record["runs"])]
+    lines += [markdown_row(*row) for row in rows]
+    lines += ["", "## Steps", "", "| step | started | seconds | detail |", "| --- | --- | ---: | --- |"]
+    for step in record["steps"]:
+        lines.append(markdown_row(step["name"], step["started_at"], f"{step['seconds']:.1f}", step_detail(step)))
+    lines += [
+        "",
+        "## Canaries read",
+        "",
+        "| path | node | readable | fields | problem |",
+        "| --- | --- | --- | --- | --- |",
+    ]
+    for item in record["secrets"]:
+        readable = "yes" if item["readable"] else "NO"
+        lines.append(
+            markdown_row(item["path"], item["node"], readable, ", ".join(item["fields"]), item["problem"] or "")
+        )
+    lines += ["", "## Preflight", "", "| check | result | detail |", "| --- | --- | --- |"]
+    lines += [markdown_row(item["name"], item["result"], item["detail"]) for item in record["checks"]]
+    lines += [markdown_row(risk["kind"], "risk", risk["message"]) for risk in record["risks"]]
+    return "\n".join(lines) + "\n"

@@ -1,0 +1,60 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide from the answers of its nodes whether the source cluster of a snapshot is still running."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ...node.check_results import FAILED, NOT_CHECKED, PASSED
+
+
+def check_origin(
+    responses: Sequence[Mapping[str, Any]], origin_urls: Sequence[str], cluster_id: str | None, isolated: bool
+) -> tuple[str, str]:
+    """Determine whether the source cluster is running. Return a result (PASSED, FAILED or NOT_CHECKED) and a sentence.
+
+    Args:
+        responses: results of `query_node`, each with `from`, the host that sent the query.
+        origin_urls: addresses of the source cluster, except the addresses of the nodes to recover.
+        cluster_id: ID of the source cluster, or None if the manifest has none.
+        isolated: the operator confirmed that the nodes to recover cannot reach the source cluster.
+    """
+    alive = [response for response in responses if cluster_id and response["cluster_id"] == cluster_id]
+    if alive:
+        locations = ", ".join(sorted({f"{response['url']} (queried from {response['from']})" for response in alive}))
+        if isolated:
+            return PASSED, f"The source cluster is running at {locations}, and vault_recovery_origin_isolated is set"
+        return FAILED, (
+            f"The source cluster, which the snapshot was taken from, is still running: {locations} reports its cluster "
+            f"ID {cluster_id}. A restored copy would be a second cluster with that ID and older data. The copy would "
+            "revoke leases that are in use. If the restored nodes can reach the source cluster, they "
+            "permanently leave their own cluster. If the source cluster works, do not recover it. If it has "
+            "lost its quorum, use recover_vault_quorum.yml. If you want a copy, isolate the new nodes from the source "
+            "cluster and set vault_recovery_origin_isolated to true."
+        )
+    if not origin_urls and not cluster_id:
+        return (NOT_CHECKED, "Cannot check whether the source cluster is running: no manifest records its cluster ID")
+    if not origin_urls:
+        return PASSED, "The source cluster has no known address other than the nodes being recovered"
+    if not responses:
+        return NOT_CHECKED, f"{', '.join(origin_urls)} could not be queried"
+    reasons = {
+        f"{response['url']} {'is sealed' if response['sealed'] else response['problem'] or 'reports no ID'}"
+        for response in responses
+        if response["reachable"] and (response["problem"] or not response["cluster_id"])
+    }
+    explanation = "; ".join(sorted(reasons)) or ("" if cluster_id else "the manifest has no cluster ID")
+    sentences = [f"Cannot check whether the source cluster is running: {explanation}"] if explanation else []
+    # This is normal for a rebuilt cluster, so it does not stop the recovery. However, the manifest may have a false ID.
+    if others := sorted({response["url"] for response in responses if response["cluster_id"]}):
+        sentences.append(
+            f"A cluster is running at {', '.join(others)}, but its ID is not in the manifest. Check that it is not "
+            "the source cluster, because anyone who can write to the store can change the manifest"
+        )
+    if sentences:
+        return NOT_CHECKED, ". ".join(sentences)
+    hosts = ", ".join(sorted({str(response["from"]) for response in responses}))
+    return PASSED, f"No node of the source cluster responds at {', '.join(origin_urls)} (queried from {hosts})"

@@ -1,0 +1,93 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Describe a planned recovery to the operator: snapshot, nodes, login and steps."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime
+
+from ...node.check_results import NOT_CHECKED
+from ...snapshot.chosen import ChosenSnapshot
+from ...snapshot.passport import get_passport
+from ...vault.health import NodeState
+from ..report.record import RecoveryRecord
+from ..report.summary import duration
+from .plan import Plan, PlanInputs
+
+READ_TIMEOUT = 30
+"""Vault's default for the http_read_timeout of a listener, in seconds. Vault aborts an upload that takes longer."""
+
+PERMISSIONS = (
+    "The credentials must exist in the snapshot and cannot be tested before the restore. Their policy needs:",
+    "  read on the canaries. Without this permission, the data is restored, but the run fails.",
+    "  read on sys/storage/raft/autopilot/state. Without this permission, the fault tolerance stays unknown.",
+    "  update on sys/leases/revoke. Without this permission, dynamic canary credentials stay valid until they expire.",
+)
+
+
+def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime, check_mode: bool = True) -> list[str]:
+    """Return the plan as lines for the terminal. The permissions are listed only while there is time to add them."""
+    lines = list(_describe_snapshot(inputs.snapshot, now))
+    passport = get_passport(inputs.snapshot)
+    if passport["key_id"]:
+        lines.append(f"Seal: {passport['seal_type']}, key ID {passport['key_id']}")
+    elif passport["seal_type"]:
+        lines.append(f"Seal: {passport['seal_type']}")
+    if passport["leases"]:
+        lines.append(f"Leases: {', '.join(f'{count} at {path}' for path, count in passport['leases'].items())}")
+    if stanzas := (inputs.snapshot.get("manifest") or {}).get("audit_stanzas"):
+        lines.append(f"Audit devices: every node needs the source cluster's stanzas {', '.join(stanzas)}")
+    lines += [f"Node {node['url']}: {node['state']}, {_describe_server(node)}" for node in inputs.nodes]
+    lines += [f"Node {url}: empty, stopped by this recovery" for url in inputs.stopped]
+    if inputs.verify_with_key_shares:
+        lines.append("Login: a root token generated from the key shares. The playbook revokes it at the end.")
+    else:
+        lines += [f"Login: {inputs.login_method}", *(PERMISSIONS if check_mode else ())]
+    lines += [
+        f"Not checked: {check['name']} ({check['detail']})" for check in plan.checks if check["result"] == NOT_CHECKED
+    ]
+    return [*lines, "Plan:", *(f"  {number}. {step}" for number, step in enumerate(plan.steps, 1))]
+
+
+def describe_recovered(record: RecoveryRecord, now: datetime) -> list[str]:
+    """Return the message for an operator who reruns the completed recovery described by this record."""
+    message = (
+        f"Nothing to do: this cluster was recovered from this snapshot {_format_age(record['finished_at'], now)} ago, "
+        f"by {record['operator']}. Every node serves requests. This run did not check the data. To restore the "
+        "snapshot again and lose all newer data, set vault_recovery_confirm to the name of the cluster."
+    )
+    return [message]
+
+
+def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]:
+    cluster = (snapshot.get("manifest") or {}).get("cluster_name") or "unknown"
+    location = f"{snapshot['store']}/{snapshot['name']}" if snapshot.get("store") else snapshot.get("path")
+    yield f"Snapshot: {location} (cluster {cluster})"
+    if taken_at := snapshot.get("taken_at"):
+        yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data written since then will be lost."
+    else:
+        yield "Taken: unknown. Data written since the snapshot will be lost."
+    if test := snapshot.get("restore_test"):
+        yield f"Restore test: {test['result']} at {test['tested_at']}. {test['problem']}".rstrip()
+    if snapshot.get("verified") is False:
+        yield "Check mode does not download the snapshot. If it is damaged, the recovery uses an older one."
+        yield "Check mode takes the snapshot's details from the manifest. A real recovery reads them from the snapshot."
+    megabytes = (snapshot.get("size") or (snapshot.get("manifest") or {}).get("size") or 0) / 1e6
+    if megabytes > READ_TIMEOUT:
+        yield (
+            f"Upload: {megabytes:.0f} MB. With Vault's default http_read_timeout of {READ_TIMEOUT} s, the controller "
+            f"needs {megabytes / READ_TIMEOUT:.0f} MB/s to the leader. On a slower link, increase that timeout first."
+        )
+    for rejection in snapshot.get("rejected") or []:
+        yield f"Skipped snapshot {rejection['name']}: {rejection['problem']}"
+    yield from snapshot.get("ignored") or []
+
+
+def _describe_server(node: NodeState) -> str:
+    return " ".join(filter(None, [node["product"], node["version"]])) or "unknown version"
+
+
+def _format_age(time: str, now: datetime) -> str:
+    return duration((now - datetime.fromisoformat(time)).total_seconds())

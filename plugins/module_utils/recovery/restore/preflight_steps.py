@@ -1,0 +1,265 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The steps before a node is changed: choose the snapshot, lock the cluster, plan, and check the risks."""
+
+from __future__ import annotations
+
+import re
+from contextlib import ExitStack, suppress
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any, cast
+
+from ...backup.fetch import FetchResult, fetch, find
+from ...base.errors import ConfigError, CustodesError, FileError, RecoveryError
+from ...base.files import explain
+from ...base.module_options import empty_options
+from ...base.paths import make_directory
+from ...base.redaction import hide_url
+from ...node.origin_query import query_nodes
+from ...snapshot.chosen import ChosenSnapshot
+from ...snapshot.manifest import Manifest, known_dependencies
+from ...stores import open_store
+from ...stores.options import STORES_SPEC
+from ...vault.addresses import spelled_as
+from ...vault.cluster import read_cluster
+from ...vault.products import common_product
+from ..engine import cluster_lock
+from ..engine import pod_locks as pods
+from ..engine.context import Context
+from ..engine.facts import Operation, RunPlan
+from .decide import stopped_nodes
+from .host_steps import needs_restart, on_hosts, read_ca, refuse_without_restart
+from .identity import identify
+from .observation import plan_recovery
+from .origin import check_origin
+from .plan import NOTHING, REPLACE, VERIFY
+from .requirements import find_missing_stanzas
+from .risks import assess, summarize
+
+_QUERY_SECONDS = 3.0
+
+
+def choose(context: Context) -> None:
+    """Download and verify the snapshot, and find the addresses at which its cluster may still run."""
+    settings = context.settings
+    found = _fetch(context) if settings.from_store else _find(context)
+    for store in found.unreachable:
+        context.warn(f"Skipped a store, which may have a newer snapshot. {store['problem']}")
+    for warning in found.warnings:
+        context.warn(warning)
+    chosen = context.clean(found.to_dict())
+    manifest = chosen.get("manifest") or Manifest()
+    # The manifest is untrusted, so only the scheme, the host and the port of its address are used.
+    source = re.match(
+        r"(?i)(https?://)(?:[^/]*@)?((?:\[[0-9a-f:.]+\]|[\w.-]+)(?::[0-9]+)?)", manifest.get("node") or ""
+    )
+    urls = [*(["".join(source.groups())] if source else []), *(host.url for host in settings.production)]
+    is_listed = (manifest.get("node") or "").rstrip("/") in context.nodes
+    urls = spelled_as(filter(None, urls[1:] if source and is_listed else urls), context.nodes)
+    context.run["origin_urls"] = [url for url in dict.fromkeys(urls) if url not in context.nodes]
+    context.record(
+        "Choose the snapshot",
+        {"chosen": chosen, "dynamic_canaries": settings.dynamic_canaries, "product": _read_product(context)},
+        snapshot=chosen["path"],
+        raft_index=chosen.get("index", manifest.get("index", "unknown")),
+        skipped_snapshots=[one["name"] for one in chosen["rejected"]],
+    )
+
+
+def _fetch(context: Context) -> FetchResult:
+    settings, check_mode = context.settings, context.run["check_mode"]
+    if empty := empty_options(STORES_SPEC, {"stores": settings.stores}):
+        raise ConfigError(f"{empty} The first store is vault_recovery_store.")
+    # The store determines the file names. In their own directory, they cannot replace a safety snapshot or a record.
+    downloads = context.directory / "downloads"
+    try:
+        if not check_mode:
+            make_directory(downloads)
+    except OSError as error:
+        raise FileError(f"Cannot create {downloads}: {explain(error)}.") from error
+    stores, now = [open_store(store) for store in settings.stores], datetime.now(timezone.utc)
+    return fetch(
+        stores, settings.snapshot, downloads, settings.snapshot_candidates, now, check_mode, settings.seal or None
+    )
+
+
+def _find(context: Context) -> FetchResult:
+    settings = context.settings
+    return find(
+        Path(settings.snapshot), settings.snapshot_candidates, datetime.now(timezone.utc), settings.seal or None
+    )
+
+
+def _read_product(context: Context) -> str | None:
+    """Return the product of the nodes, which determines the default unit and data directory of the hosts."""
+    with suppress(CustodesError):
+        if up := [url for url, node in context.observe().items() if node.up]:
+            return common_product(node.product for node in read_cluster(context.pollers(up[:1])).nodes)
+    return context.state.get("product")
+
+
+def lock(context: Context) -> None:
+    """Fail if another controller is recovering this cluster. Lock the pods and the store."""
+    settings, run = context.settings, context.run
+    writes = not run["check_mode"]
+    if run["kubernetes"]:
+        run["locks"] = pods.lock_pods(context.statefulset, run["holder"], settings.force_unlock, writes=writes)
+    result = cluster_lock.lock_cluster(
+        run["holder"], context.nodes, run["locks"], settings.store, settings.force_unlock, writes=writes
+    )
+    run["store_locked"] = result["store"]
+    for warning in result.get("warnings", ()):
+        context.warn(warning)
+        context.record("The lock is incomplete", warning=context.hide(warning))
+
+
+def plan(context: Context) -> None:
+    """Check every node, and show the plan."""
+    settings, run, state = context.settings, context.run, context.state
+    context.save({"stopped": stopped_nodes(state, context.observe())})
+    _check_transit(context)
+    _identify(context)
+    reports = [{"item": host, **report} for host, report in run["reports"].items()]
+    directories = {url for url, host in run["hosts"].items() if run["reports"][host]["data_directory"]}
+    result = plan_recovery(
+        [context.client(url) for url in context.running],
+        context.directory,
+        context.journal,
+        state["chosen"],
+        settings.confirm,
+        {one["item"]: one["free_bytes"] for one in run["locks"] if one.get("free_bytes", -1) >= 0},
+        settle_timeout=30.0,
+        writes=not run["check_mode"],
+        origin=check_origin(
+            _ask_origin(context, reports), run["origin_urls"], _get_origin_id(context), settings.origin_isolated
+        ),
+        login_options=settings.login,
+        login_method=settings.auth.get("auth_method") or "token",
+        verify_with_key_shares=not settings.login,
+        replace_with_key_shares=not settings.target_token,
+        generate_root_enabled=settings.generate_root_enabled,
+        allow_other_product=settings.allow_other_product,
+        stopped=state["stopped"],
+        controls=run["controls"],
+        movable=directories if run["controls"] else set(),
+    )
+    result = context.clean(result)
+    run["plan"] = cast("RunPlan", {name: result[name] for name in RunPlan.__annotations__})
+    run["asks_key_shares"] = bool(result["key_threshold"]) and not settings.key_shares and not run["check_mode"]
+    context.say(result["summary"])
+    unstoppable = " ".join(f"{one['item']}: {one['stop_problem']}" for one in reports if one["stop_problem"])
+    restores = result["action"] not in (VERIFY, NOTHING)
+    if restores and unstoppable and len(reports) == len(context.nodes) and needs_restart(context):
+        raise refuse_without_restart(unstoppable)
+    context.record(
+        "Preflight",
+        {"checks": result["checks"], "product": result["product"], "server_versions": result["versions"]},
+        action=result["action"],
+    )
+
+
+def _get_origin_id(context: Context) -> str | None:
+    return (context.state["chosen"].get("manifest") or Manifest()).get("cluster_id")
+
+
+def _ask_origin(context: Context, reports: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Return the responses that the hosts got. They may reach the source cluster even if the controller does not."""
+    if answered := [report for report in reports if report.get("origin_responses") is not None]:
+        return [{**one, "from": report["item"]} for report in answered for one in report["origin_responses"]]
+    responses = query_nodes(context.run["origin_urls"], read_ca(context), _QUERY_SECONDS)
+    return [{**response, "from": "the controller"} for response in responses]
+
+
+def _check_transit(context: Context) -> None:
+    url, names = context.settings.transit_url, context.run["hosts"].values()
+    if url is None:
+        url = next((host.transit_url for host in context.settings.hosts if host.name in names and host.transit_url), "")
+    # Only an unsealed node reports its cluster ID.
+    if url and not (response := query_nodes([url], read_ca(context), _QUERY_SECONDS)[0])["cluster_id"]:
+        raise RecoveryError(
+            f"Cannot recover this cluster yet: its seal needs the transit cluster at {hide_url(url)} "
+            f"({response['problem'] or 'it is sealed or not initialized'}). Nothing was changed. Recover or unseal the "
+            "transit cluster first. Then start these nodes, and run the playbook again. If the nodes can reach the "
+            "transit cluster but this controller cannot, set vault_recovery_transit_url to an empty string."
+        )
+
+
+def _identify(context: Context) -> None:
+    """Recognize the restored cluster if neither a manifest nor the journal has its ID."""
+    state, settings = context.state, context.settings
+    is_same = (state.get("snapshot") or ChosenSnapshot()).get("sha256") == state["chosen"].get("sha256")
+    is_unknown = not _get_origin_id(context) and not state.get("restored_cluster_id")
+    can_log_in = (settings.login or settings.shares) and not context.run["check_mode"]
+    if state.get("restore") and is_same and is_unknown and can_log_in:
+        # If this fails, the cluster stays unknown, and the plan refuses it.
+        with suppress(CustodesError), ExitStack() as stack:
+            login = settings.login or {"token": stack.enter_context(context.root_token(settings.shares, False))}
+            if cluster_id := identify(stack.enter_context(context.session(login)), Path(state["chosen"]["path"])):
+                context.record("Identify the restored cluster", {"restored_cluster_id": cluster_id})
+
+
+def request_origin(context: Context) -> list[Operation]:
+    """Ask the hosts to query the source cluster again."""
+    urls, ca_certificates = context.run["origin_urls"], read_ca(context)
+    return on_hosts(context, context.run["hosts"], "query", urls=urls, ca_certificates=ca_certificates)
+
+
+def note_origin(context: Context) -> None:
+    """Fail if the source cluster responds again. A cluster that is restored from its own snapshot may respond."""
+    origin_id = _get_origin_id(context)
+    if context.settings.origin_isolated or origin_id in (None, "", context.plan["cluster_id"]):
+        return
+    reports = [{"item": one["item"]["host"], "origin_responses": one.get("responses")} for one in context.answers]
+    if live := sorted({one["url"] for one in _ask_origin(context, reports) if one["cluster_id"] == origin_id}):
+        raise RecoveryError(
+            f"Cannot restore: the source cluster, which the snapshot was taken from, responds again at "
+            f"{', '.join(live)}. Nothing was restored. If that cluster works, it needs no recovery. To restore a copy, "
+            "isolate the new nodes from it and set vault_recovery_origin_isolated to true."
+        )
+
+
+def check_risks(context: Context) -> None:
+    """Fail if the key shares are too few, or if the snapshot has a risk that the operator has not accepted."""
+    settings, run, chosen = context.settings, context.run, context.state["chosen"]
+    if context.plan["key_threshold"]:
+        settings.check_shares()
+    if context.plan["action"] == REPLACE and not settings.target_token:
+        settings.check_shares(of_target=True)
+    # With too few key shares, the temporary cluster would get a lower threshold, and keep it until a restart.
+    if (count := len(settings.shares)) < context.plan["key_threshold"] and (count or not run["check_mode"]):
+        raise RecoveryError(
+            f"Cannot recover with {count} distinct key share{'s' * (count != 1)}: the snapshot needs at least "
+            f"{context.plan['key_threshold']}. Run the playbook again and enter enough key shares, or set "
+            "vault_recovery_key_shares."
+            + (
+                ""
+                if context.plan["seal_type"] == "shamir"
+                else " If you set vault_recovery_auth, you need no key shares."
+            )
+        )
+    if run["kubernetes"]:
+        checks = pods.check_pods(context.statefulset, known_dependencies(chosen.get("manifest") or Manifest()))
+    else:
+        # The run that stopped a node has checked it.
+        reports = {
+            run["hosts"][url]: run["reports"][run["hosts"][url]] for url in context.running if url in run["hosts"]
+        }
+        checks = [{"item": host, **(one["server"] or {"msg": one["error"]})} for host, one in reports.items()]
+    missing = find_missing_stanzas(checks, (chosen.get("manifest") or Manifest()).get("audit_stanzas"))
+    if missing and not settings.allow_audit_removal and context.plan["action"] != VERIFY:
+        raise RecoveryError(
+            f"Cannot restore: the nodes have different audit stanzas. {' '.join(missing)} As the leader, OpenBao "
+            "removes any audit device that has no stanza. Copy the source cluster's audit stanzas to every node, and "
+            "restart OpenBao. To restore anyway, set vault_recovery_allow_audit_removal to true."
+        )
+    clients = [context.client(url) for url in context.running]
+    risks = assess(chosen, clients, checks, settings.shares, restored=context.plan["action"] == VERIFY)
+    summary = context.clean(summarize(risks, settings.accepted_risks))
+    context.say(summary["notes"])
+    if summary["problem"]:
+        raise RecoveryError(summary["problem"])
+    remaining = context.clean([risk.message for risk in risks if risk.remains])
+    context.save({"risks": summary["risks"], "node_problems": remaining})
