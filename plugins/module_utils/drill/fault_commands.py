@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import shlex
 import subprocess
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -61,9 +62,28 @@ class Fault:
 
     def undo(self, run: Run) -> str:
         """Try the rollback once. Return the reason for a failure, or an empty string."""
+        if reset := self._reset_command:
+            run(reset)
         problem = self.execute(run, self.rollback)
         # Many rollback commands fail if there is nothing to roll back, so ignore a failure if the service is healthy.
         return problem if problem and self.why_unhealthy(run) else ""
+
+    def format_rollback(self) -> str:
+        """Return one shell command that does what `undo` does."""
+        rollback = shlex.join(self.rollback)
+        if reset := self._reset_command:
+            return shlex.join(["/bin/sh", "-c", f"{shlex.join(reset)}; exec {rollback}"])
+        return rollback
+
+    @property
+    def _reset_command(self) -> list[str]:
+        """The command that resets systemd's start limit before the rollback, or empty if that starts no unit.
+
+        The packaged units of Vault allow three starts in 60 seconds. The command fails if systemd has unloaded the
+        unit, which also resets the limit. It is not part of `rollback`, which identifies a fault in its state file.
+        """
+        starts_unit = list(self.rollback[:2]) in (["systemctl", "start"], ["systemctl", "restart"])
+        return ["systemctl", "reset-failed", *self.rollback[2:]] if starts_unit else []
 
     def execute(self, run: Run, argv: Sequence[str]) -> str:
         """Run a command. Return the reason for a failure, or an empty string."""

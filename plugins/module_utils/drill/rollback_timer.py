@@ -49,7 +49,7 @@ class RollbackTimer:
 
     def start(self, fault: Fault, seconds: float, state_file: Path, timer_file: Path) -> dict[str, Any]:
         """Start the timer, and return the values that `stop` needs. Raises DrillError."""
-        arguments = [str(state_file), str(timer_file), shlex.join(fault.rollback), shlex.join(fault.check)]
+        arguments = [str(state_file), str(timer_file), fault.format_rollback(), shlex.join(fault.check)]
         if self._systemd:
             argv = ["systemd-run", "--quiet", f"--unit={_get_unit_name(fault.name)}", f"--on-active={seconds:g}"]
             argv += ["--timer-property=AccuracySec=1s", "--collect"]

@@ -4,7 +4,9 @@
   ignore_unreachable: true
   vars:
     __dr_drill_service: "{{ hostvars[item].vault_product | default('vault') }}"
-    __dr_drill_start: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start ' ~ __dr_drill_service) }}"
+    # The units of the packages allow three starts in 60 seconds.
+    __dr_drill_default_start: "systemctl reset-failed {{ __dr_drill_service }}; systemctl start {{ __dr_drill_service }}"
+    __dr_drill_start: "{{ hostvars[item].vault_recovery_start_command | default(__dr_drill_default_start) }}"
     __dr_drill_stop: "{{ hostvars[item].vault_recovery_stop_command | default('systemctl stop ' ~ __dr_drill_service) }}"
     __dr_drill_data_path: "{{ hostvars[item].dr_drill_vault_data_path | default(dr_drill_vault_data_path) }}"
   block:

@@ -76,6 +76,30 @@ def test_second_injection_changes_nothing(host: Host, tmp_path: Path) -> None:
     assert host.commands_run == ["systemctl is-active"]
 
 
+def test_rollback_resets_the_start_limit_and_ignores_a_failure_of_that(host: Host) -> None:
+    host.failing_commands.add("systemctl reset-failed")
+    assert LOKI.undo(host.run) == ""
+    assert host.commands_run == ["systemctl reset-failed", "systemctl start"]
+
+
+@pytest.mark.slow
+def test_the_timer_resets_the_start_limit(tmp_path: Path) -> None:
+    systemctl = tmp_path / "systemctl"
+    systemctl.write_text(f'#!/bin/sh\necho "$@" >> {shlex.quote(str(tmp_path))}/calls\n[ "$1" = start ]\n')
+    systemctl.chmod(0o755)
+    commands: list[Sequence[str]] = []
+
+    def record(argv: Sequence[str]) -> tuple[int, str]:
+        commands.append(argv)
+        return 0, ""
+
+    rollback_timer.RollbackTimer(record, systemd=True).start(LOKI, 1, tmp_path / "state", tmp_path / "done")
+    (argv,) = commands
+    environment = {"PATH": f"{tmp_path}:{os.environ['PATH']}"}
+    subprocess.run(argv[argv.index("/bin/sh") :], env=environment, check=True, timeout=60)
+    assert (tmp_path / "calls").read_text().splitlines() == ["reset-failed loki.service", "start loki.service"]
+
+
 def test_rollback_stops_the_timer(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
     host.time += timedelta(seconds=7)
