@@ -7,17 +7,30 @@ from __future__ import annotations
 
 import math
 import re
+import shlex
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from ..backup.schedule import DEFAULT_RPO
+from ..backup.standby import MAX_LAG_SECONDS
 from ..base.times import format_time, format_utc
 from ..vault.connection import Connection
 from ..vault.products import OPENBAO
 from .assessment_cluster import RECOVERY_ROLE, observe_cluster
-from .assessment_facts import Backups, Certificate, Cluster, Follower, Login, Snapshot, Staged, Standby, Unknown
+from .assessment_facts import (
+    Backups,
+    Certificate,
+    Cluster,
+    Elector,
+    Follower,
+    Login,
+    Snapshot,
+    Staged,
+    Standby,
+    Unknown,
+)
 from .assessment_fixes import LOCK, Fixes
 from .assessment_sites import observe_sites
 from .assessment_stores import KEY_ARN, is_aws, observe_stores
@@ -27,8 +40,8 @@ SURVIVES, UNKNOWN, FAILS = VERDICTS = ("survives", "unknown", "fails")
 """From the best to the worst."""
 NONE, SOME, ALL = "none", "some", "all"
 CLOCK_TOLERANCE = 300
-MAX_ENTRIES_BEHIND, MAX_CONTACT = 1000, 60
-"""A non-voter beyond these limits does not count, even if autopilot's own limits are wider."""
+MAX_CONTACT = 60
+"""A non-voter without a heartbeat for more seconds does not count, even if autopilot's own limit is wider."""
 EXPIRY_WARNING = 30 * 86400
 """A certificate is reported this long before it expires, but only in the last third of its lifetime."""
 
@@ -234,19 +247,33 @@ class Assessment:
         fix = self._fixes.cli("operator raft autopilot state")
         if not followers:
             return Verdict(FAILS, ALL, f"{subject} has no permanent non-voter in this cluster.", fix)
-        current = [
-            one
-            for one in followers
-            if one.is_healthy and one.entries_behind <= MAX_ENTRIES_BEHIND and one.last_contact <= MAX_CONTACT
-        ]
-        best = min(current or followers, key=lambda one: (one.entries_behind, one.last_contact))
-        seconds = math.ceil(best.last_contact)
-        lag = f"{best.id} is {best.entries_behind} entries behind, and its last contact was {format_age(seconds)} ago."
-        if not current:
+        reachable = [one for one in followers if one.is_healthy and one.last_contact <= MAX_CONTACT]
+        best = min(reachable or followers, key=lambda one: (one.entries_behind, one.last_contact))
+        if not reachable:
             # The last contact only shows when the node stopped to answer, not how old its data is.
+            contact = format_age(math.ceil(best.last_contact))
+            lag = f"{best.id} is {best.entries_behind} entries behind, and its last contact was {contact} ago."
             return Verdict(FAILS, ALL, f"{subject} is unreachable or far behind: {lag}", fix)
-        why = f"{subject} follows, with {len(current)} of {len(followers)} non-voters up to date: {lag}"
-        return Verdict(SURVIVES, SOME, why, seconds_at_risk=seconds, entries_at_risk=best.entries_behind)
+        current = [
+            (one.caught_up_after, one.entries_behind, one.id)
+            for one in reachable
+            if isinstance(one.caught_up_after, (int, float))
+        ]
+        if current:
+            delay, entries, name = min(current)
+            seconds = max(math.ceil(delay), 1)
+            why = f"{subject} follows, with {len(current)} of {len(followers)} non-voters up to date: "
+            why += f"{name} reached the leader's Raft index within {seconds} s."
+            return Verdict(SURVIVES, SOME, why, seconds_at_risk=seconds, entries_at_risk=entries)
+        for one in reachable:
+            if isinstance(one.caught_up_after, Unknown):
+                return self._unknown(one.caught_up_after, f"{subject} has an unknown lag.", fix)
+        why = (
+            f"{subject} is not up to date: {best.id} was {best.entries_behind} entries behind, and no non-voter "
+            f"reached the leader's Raft index within {MAX_LAG_SECONDS} s. "
+            "Check that the leader reaches their cluster port."
+        )
+        return Verdict(FAILS, UNKNOWN, why, fix, entries_at_risk=best.entries_behind)
 
     def _judge_staged(self, site: str, staged: Staged | Unknown) -> Verdict:
         is_directory = bool(self.stores) and self.stores[0].options["type"] == "filesystem"
@@ -441,6 +468,7 @@ class Assessment:
         if not isinstance(cluster.voters, Unknown) and len(set(cluster.voters.hosts)) < len(cluster.voters.hosts):
             yield Finding("shared_host", "Several voters have the same host, and would be lost together.")
         yield from self._check_sites()
+        yield from self._check_standby_votes()
         yield from self._check_audit_devices()
         for certificate in cluster.certificates:
             if isinstance(certificate, Unknown):
@@ -462,6 +490,27 @@ class Assessment:
             yield Finding("old_site_running", f"{message} {risk} Follow the runbook vault-site-lost.md.", fix)
         elif failover.verdict != SURVIVES:
             yield Finding("standby_not_ready", failover.why, failover.fix, checked=failover.verdict == FAILS)
+
+    def _check_standby_votes(self) -> Iterator[Finding]:
+        standby, voters = self.standby, self.cluster.voters
+        # The voters of a site that runs on its own may be the ones that were read.
+        if standby is None or standby.rivals:
+            return
+        if isinstance(voters, Unknown):
+            if standby.follows:
+                message = self._unknown(voters, f"A node of the standby site {standby.site} may vote.").why
+                yield Finding("standby_votes", message, checked=False)
+            return
+        for elector in voters.electors:
+            if elector.id in standby.hosts or elector.host in standby.hosts:
+                yield self._report_vote(elector, standby.site)
+
+    def _report_vote(self, elector: Elector, site: str) -> Finding:
+        state = "votes" if elector.is_voter else "is not a permanent non-voter, and will be promoted"
+        message = f"{elector.id} of the standby site {site} {state}. A voter counts for the quorum, and can lead."
+        change = "demote" if self.cluster.product == OPENBAO else "remove-peer"
+        command = f"operator raft {change} -address={self._fixes.address} {shlex.quote(elector.id)}"
+        return Finding("standby_votes", message, self._fixes.cli(command))
 
     def _check_audit_devices(self) -> Iterator[Finding]:
         lacks_device, fixes = self.cluster.lacks_audit_device, self._fixes

@@ -15,7 +15,6 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from ..backup.dependencies import read_login
-from ..base.durations import parse_duration
 from ..base.errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
 from ..base.untrusted import sanitize
 from ..pki import chain
@@ -24,12 +23,12 @@ from ..pki.endpoints import Endpoint, fetch_peer_chain
 from ..vault import auth
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
-from ..vault.health import PERMANENT_NON_VOTERS, NodeHealth, read_health
+from ..vault.health import NodeHealth, read_health
 from ..vault.survey import Survey
 from . import names
-from .assessment_facts import Certificate, Cluster, Follower, Login, Mount, Unknown, Voters
+from .assessment_facts import Certificate, Cluster, Login, Mount, Unknown, Voters
+from .assessment_raft import AUTOPILOT, read_voters
 
-AUTOPILOT = "sys/storage/raft/autopilot/state"
 RECOVERY_ROLE = names.get_role_path(names.RECOVERY)
 _Fact = TypeVar("_Fact")
 
@@ -48,7 +47,7 @@ def observe_cluster(connection: Connection, options: Mapping[str, Any], environ:
     if not cluster.problem:
         cluster = replace(cluster, generates_root=_generates_root(client))
         try:
-            cluster = _read_with_login(cluster, client, options, environ)
+            cluster = _read_with_login(cluster, client, health.raft_applied_index or 0, options, environ)
         finally:
             client.logout()
         leader = health.leader_address or connection.url
@@ -89,7 +88,7 @@ def _describe(health: NodeHealth) -> Cluster:
 
 
 def _read_with_login(
-    cluster: Cluster, client: VaultClient, options: Mapping[str, Any], environ: Mapping[str, str]
+    cluster: Cluster, client: VaultClient, index: int, options: Mapping[str, Any], environ: Mapping[str, str]
 ) -> Cluster:
     no_login = "There is no token."
     if (options.get("auth_method") or "token") != "token" or auth.find_token(options, environ):
@@ -117,43 +116,10 @@ def _read_with_login(
     lacks_mount = not isinstance(mounts, Unknown) and all(one.path != f"auth/{names.AUTH_MOUNT}/" for one in mounts)
     return replace(
         cluster,
-        voters=read(_read_voters, f"read on {AUTOPILOT}"),
+        voters=read(lambda survey: read_voters(survey.read, index), f"read on {AUTOPILOT}"),
         mounts=mounts,
         lacks_audit_device=read(lambda survey: not survey.read("sys/audit"), "read and sudo on sys/audit"),
         login=Login() if lacks_mount else read(_read_recovery_login, login_permission),
-    )
-
-
-def _read_voters(survey: Survey) -> Voters | Unknown:
-    state = survey.read(AUTOPILOT)
-    servers = state.get("servers") or {}
-    voters = {name: servers.get(name) or {} for name in sorted(state.get("voters") or ())}
-    if not voters:
-        return Unknown("Autopilot reports no voters.")
-    newest = max(sanitize(voter.get("last_index"), int) for voter in voters.values())
-    return Voters(
-        list(map(_get_host, voters.values())),
-        [name for name, voter in voters.items() if not voter.get("healthy")],
-        [
-            _describe_follower(name, server, newest)
-            for name, server in sorted(servers.items())
-            if name not in voters and server.get("node_type") in PERMANENT_NON_VOTERS
-        ],
-    )
-
-
-def _get_host(server: Mapping[str, Any]) -> str:
-    return str(server.get("address") or "").rpartition(":")[0].strip("[]")
-
-
-def _describe_follower(name: str, server: Mapping[str, Any], newest: int) -> Follower:
-    is_healthy, text = bool(server.get("healthy")), str(server.get("last_contact"))
-    try:
-        contact = 0 if text.endswith(("\N{MICRO SIGN}s", "ns")) else parse_duration(text)
-    except ValueError:
-        is_healthy, contact = False, 0
-    return Follower(
-        name, _get_host(server), is_healthy, max(newest - sanitize(server.get("last_index"), int), 0), contact
     )
 
 

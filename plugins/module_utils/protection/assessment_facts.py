@@ -19,13 +19,28 @@ class Unknown:
 
 
 class Follower(NamedTuple):
-    """A permanent non-voter, as autopilot reports it. `last_contact` is in seconds."""
+    """A permanent non-voter, as autopilot reports it.
+
+    Attributes:
+        entries_behind: the Raft entries that it lacked at the first reading.
+        last_contact: seconds since its last heartbeat. A node that receives no data still sends heartbeats.
+        caught_up_after: seconds until it had the leader's index of the first reading, or None if it did not get there.
+    """
 
     id: str
     host: str
     is_healthy: bool
     entries_behind: int
     last_contact: float
+    caught_up_after: float | Unknown | None
+
+
+class Elector(NamedTuple):
+    """A node that votes, or that autopilot will promote because it is not a permanent non-voter."""
+
+    id: str
+    host: str
+    is_voter: bool
 
 
 class Staged(NamedTuple):
@@ -45,6 +60,7 @@ class Standby:
         site: ``A`` or ``B``.
         follows: whether it runs as non-voters, or None if no host shows that it is deployed.
         active_hosts: names and addresses that belong only to the active site.
+        hosts: names and addresses that belong only to this site.
         rivals: its hosts that lead this cluster, or that run although they must stay stopped.
         is_recorded: whether a site record was read. Otherwise, it is only assumed which site is active.
         is_outdated: whether an unplanned failover has left all of its hosts behind.
@@ -57,6 +73,7 @@ class Standby:
     is_recorded: bool = True
     is_outdated: bool = False
     staged: Sequence[Staged | Unknown] = ()
+    hosts: Sequence[str] = ()
 
 
 class Voters(NamedTuple):
@@ -65,6 +82,7 @@ class Voters(NamedTuple):
     hosts: Sequence[str]
     unhealthy: Sequence[str] = ()
     followers: Sequence[Follower] = ()
+    electors: Sequence[Elector] = ()
 
 
 class Mount(NamedTuple):

@@ -58,6 +58,7 @@ def describe_sites(sites: Mapping[str, Any], nodes: Mapping[str, NodeHealth], ur
         site=site.upper(),
         follows=record.get("follows", True if members else None),
         active_hosts=sorted(list_hosts(active) - list_hosts(standby)),
+        hosts=sorted(list_hosts(standby) - list_hosts(active)),
         rivals=[name for name in standby if name in returned or (name in members and name in leaders)],
         is_recorded=is_recorded,
         is_outdated=set(standby) <= set(record["outdated"]),

@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.as
     Backups,
     Certificate,
     Cluster,
+    Elector,
     Follower,
     Lock,
     Login,
@@ -234,8 +235,9 @@ def test_the_report_shows_outside_text_as_text(tmp_path):
     assert all(any(one["fix"] in line for line in lines) for one in result["disasters"])
 
 
-CURRENT, GONE = Follower("b1", "host-b1", True, 3, 1.2), Follower("b2", "host-b2", False, 0, 40)
-FOLLOWING = Standby("B", True, ["a4"])
+CURRENT, GONE = Follower("b1", "host-b1", True, 3, 0.4, 1.2), Follower("b2", "host-b2", False, 0, 40, None)
+STALLED = CURRENT._replace(entries_behind=20, caught_up_after=None)
+FOLLOWING = Standby("B", True, ["a4"], hosts=["b1", "host-b2"])
 
 
 def following(*followers, standby=FOLLOWING, voters="abc"):
@@ -253,7 +255,9 @@ def stopped(*staged):
         (following(CURRENT._replace(entries_behind=0)), "survives", "last 2 s"),
         (following(GONE), "fails", "all"),
         (following(), "fails", "all"),
-        (following(CURRENT._replace(entries_behind=1001)), "fails", "all"),
+        (following(CURRENT._replace(entries_behind=1001)), "survives", "1001 entries"),
+        (following(STALLED._replace(entries_behind=1), CURRENT), "survives", "3 entries"),
+        (following(STALLED, CURRENT._replace(caught_up_after=Unknown("No leader."))), "unknown", "unknown"),
         (following(CURRENT._replace(last_contact=61)), "fails", "all"),
         (following(CURRENT._replace(id="a4")), "fails", "all"),
         (following(CURRENT, standby=None), "unknown", "3 entries"),
@@ -271,9 +275,36 @@ def stopped(*staged):
 def test_without_a_snapshot_the_second_site_decides(facts, verdict, risk):
     lost = row("site_lost", stores=store(snapshot=None), **facts)
     assert (lost["verdict"], report.describe_risk(lost)) == (verdict, risk)
-    findings = [(one["id"], one["checked"]) for one in assess(**facts)["findings"]]
+    findings = [(one["id"], one["checked"]) for one in assess(**facts)["findings"] if one["id"] != "standby_votes"]
     is_reported = facts["standby"] and verdict != "survives"
     assert findings == ([("standby_not_ready", verdict == "fails")] if is_reported else [])
+
+
+def test_a_heartbeat_does_not_make_a_follower_up_to_date():
+    assert row("site_lost", stores=store(snapshot=None), **following(STALLED))["verdict"] == "fails"
+    assert [(one["id"], one["checked"]) for one in assess(**following(STALLED))["findings"]] == [
+        ("standby_not_ready", True)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("elector", "is_reported"),
+    [
+        (Elector("b1", "10.0.0.4", is_voter=True), True),
+        (Elector("node-5", "host-b2", is_voter=False), True),
+        (Elector("a4", "10.0.0.1", is_voter=True), False),
+    ],
+)
+def test_a_vote_in_the_standby_site_is_reported(elector, is_reported):
+    voters = Voters(list("abc"), followers=[CURRENT], electors=[elector])
+    findings = assess(standby=FOLLOWING, voters=voters, product="OpenBao")["findings"]
+    found = [(one["id"], one["fix"].split()[3], one["fix"].split()[-1]) for one in findings]
+    assert found == [("standby_votes", "demote", elector.id)] * is_reported
+
+
+def test_votes_that_were_not_read_are_not_ruled_out():
+    findings = assess(standby=FOLLOWING, voters=DENIED)["findings"]
+    assert {one["id"]: one["checked"] for one in findings}["standby_votes"] is False
 
 
 def test_a_store_still_counts_if_the_second_site_does_not():
