@@ -155,7 +155,7 @@ def test_module_utils_have_no_circular_or_upward_imports() -> None:
 
 def test_action_group_lists_the_modules_with_connection_options() -> None:
     group = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))["action_groups"]["vault"]
-    connection_modules = {path.stem for path in MODULES if any(name == "connection" for name in fragments(path))}
+    connection_modules = {path.stem for path in python_files("plugins/modules") if "connection" in fragments(path)}
     assert set(group) == connection_modules
     assert group == sorted(set(group))
 

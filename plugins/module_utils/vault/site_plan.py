@@ -56,11 +56,14 @@ def plan_deployment(
     # A node of site B keeps these addresses while it is active, so that a failover does not change its configuration.
     peers = {site: [(host.url, host.tls_name) for host in hosts if host.site == site and host.url] for site in GROUPS}
     peers[active] = join
+    serving = [node for node in nodes if node["serving"]]
+    # The standby site compares its Raft index with this node's, and only the leader's is certain to be current.
+    leaders = [node for node in serving if node.get("is_leader")]
     return {
         "active": [host.name for host in chosen if host.site == active],
         "standby": [host.name for host in chosen if host.site != active],
         "stopped": stopped,
-        "serving_url": next((node["url"] for node in nodes if node["serving"]), ""),
+        "serving_url": next((node["url"] for node in leaders or serving), ""),
         "hosts": {
             host.name: {
                 "group": GROUPS[host.site],

@@ -191,6 +191,8 @@ argument_specs:
           - The credentials need C(update) and C(sudo) on C(sys/step-down), and C(read) on C(sys/storage/raft/configuration) and
             C(sys/storage/raft/autopilot/state). To enable the audit device, they also need C(read), C(update) and C(sudo) on C(sys/audit) and
             C(sys/audit/file).
+          - If a node of OpenBao's standby site votes, the role demotes it with these credentials, or else with your own token. That needs
+            C(update) on C(sys/storage/raft/demote).
         type: dict
         default: {}
         no_log: true

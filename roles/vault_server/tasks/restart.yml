@@ -45,6 +45,13 @@
 
 - name: "Restart Vault and wait until it serves requests on {{ __vault_server_node }}"
   block:
+    - name: "Reset systemd's start limit on {{ __vault_server_node }}"
+      ansible.builtin.command:
+        argv: [systemctl, reset-failed, "{{ vault_server_service }}"]
+      delegate_to: "{{ __vault_server_node }}"
+      changed_when: false
+      failed_when: false
+
     - name: "Restart Vault on {{ __vault_server_node }}"
       ansible.builtin.systemd_service:
         name: "{{ vault_server_service }}"

@@ -9,12 +9,22 @@
   failed_when: __vault_server_unit is failed and not ansible_check_mode
 
 - name: Start Vault if it is not running
-  ansible.builtin.systemd_service:
-    name: "{{ vault_server_service }}"
-    state: started
   when:
     - not __vault_server_was_running
+    - not __vault_server_joins_in_turn
     - __vault_server_unit.status is defined
+  block:
+    # The units of the packages allow three starts in 60 seconds. The command fails if systemd has not loaded the unit.
+    - name: Reset systemd's start limit
+      ansible.builtin.command:
+        argv: [systemctl, reset-failed, "{{ vault_server_service }}"]
+      changed_when: false
+      failed_when: false
+
+    - name: Start Vault
+      ansible.builtin.systemd_service:
+        name: "{{ vault_server_service }}"
+        state: started
 
 # The reload must happen before the role first connects to Vault, because the old certificates may have expired.
 - name: Reload Vault's certificates
@@ -66,6 +76,7 @@
     __vault_server_outdated: "{{ __vault_server_was_running and __vault_server_written.newer_than_start }}"
     # Restart nodes that are not serving requests first, and the leader last.
     __vault_server_turn: "{{ 2 if __vault_server_self.is_leader | default(false, true) else 1 if __vault_server_self.serving | default(false) else 0 }}"
+    __vault_server_must_join: "{{ __vault_server_joins_in_turn and not __vault_server_self.serving | default(false) }}"
 
 - name: Unseal the node with the key shares
   custodes.security_dr.vault_unseal:
@@ -82,6 +93,8 @@
     - vault_server_unseal_keys | length > 0
     - __vault_server_self.initialized | default(false, true)
     - __vault_server_self.sealed
+    # A Shamir unseal can complete a join, so join.yml does it for one node at a time.
+    - not (__vault_server_must_join and vault_server_seal_type == 'shamir')
 
 - name: Take a snapshot before an upgrade
   ansible.builtin.include_tasks: upgrade_snapshot.yml
@@ -89,11 +102,19 @@
     - vault_server_upgrade_snapshot | bool and not ansible_check_mode
     - __vault_server_leader | length > 0 and __vault_server_batch | selectattr('__vault_server_outdated') | list | length > 0
 
+# If nodes join simultaneously, OpenBao can lose one of them from its list of permanent non-voters.
+- name: Join the active site, one node at a time
+  ansible.builtin.include_tasks: join.yml
+  loop: "{{ __vault_server_batch | selectattr('__vault_server_must_join') | map(attribute='inventory_hostname') | list }}"
+  loop_control:
+    loop_var: __vault_server_node
+  run_once: true # noqa: run-once[task]
+
 - name: Restart Vault on outdated nodes, one node at a time
   ansible.builtin.include_tasks: restart.yml
   loop: "{{ __vault_server_outdated_hosts | sort(attribute='__vault_server_turn') | map(attribute='inventory_hostname') | list }}"
   loop_control:
     loop_var: __vault_server_node
   vars:
-    __vault_server_outdated_hosts: "{{ __vault_server_batch | selectattr('__vault_server_outdated') }}"
+    __vault_server_outdated_hosts: "{{ __vault_server_batch | selectattr('__vault_server_outdated') | rejectattr('__vault_server_must_join') }}"
   run_once: true # noqa: run-once[task]

@@ -40,6 +40,14 @@ __vault_server_started_file: /run/{{ vault_server_service }}.started
 __vault_server_site: "{{ __vault_server_sites.hosts[inventory_hostname] | default({}) }}"
 __vault_server_stays_stopped: "{{ inventory_hostname in __vault_server_sites.stopped | default([]) }}"
 __vault_server_is_follower: "{{ __vault_server_site.follower | default(false) }}"
+__vault_server_joins_in_turn: "{{ __vault_server_is_follower and __vault_server_sites.serving_url | length > 0 and not ansible_check_mode }}"
+__vault_server_lacks_keys: "{{ vault_server_seal_type == 'shamir' and vault_server_unseal_keys | length == 0 }}"
+__vault_server_join_advice: >-
+  The nodes need the cluster's seal key, and both sites must reach each other's API port and cluster port.
+  If the active site was restored or has recovered its quorum, stop the nodes of this site and move their data aside.
+__vault_server_unseal_advice: >-
+  To unseal the nodes, set vault_server_unseal_keys. Or run 'bao operator unseal' with the cluster's key shares on one node after the other.
+  Then run the playbook again, which checks that no node of this site votes.
 __vault_server_has_data: "{{ __vault_server_data.results | selectattr('stat.exists') | length > 0 }}"
 # Only an empty node joins. A node with data keeps its setting, so that a failover causes no restart at the next deployment.
 __vault_server_joins_other_site: >-

@@ -1,0 +1,119 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the votes of an OpenBao cluster from the database of one node, without a token.
+
+OpenBao replicates the Raft configuration and the list of permanent non-voters to every node, and encrypts neither.
+Sources: physical/raft/fsm.go, types.proto and raft_autopilot.go.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import TypedDict
+
+from ..base.directories import open_directory
+from ..base.errors import FileError, VaultUnreachableError
+from ..base.files import explain
+from ..base.untrusted import DataError, load_json, read_varint
+from .bolt import read_values
+
+DATABASE = "vault.db"
+_NAMES = ((b"config", b"latest_indexes"), (b"config", b"latest_config"), (b"data", b"autopilot/non-voters"))
+_VARINT, _BYTES = 0, 2
+_INDEX = 2
+"""The field of the message IndexValue."""
+_SERVERS = 2
+"""The field of the message ConfigurationValue."""
+_SUFFRAGE, _ID, _ADDRESS = 1, 2, 3
+"""The fields of the message Server."""
+
+
+class Member(TypedDict):
+    """A member of the cluster. Autopilot gives a vote to each member that is not a permanent non-voter."""
+
+    id: str
+    address: str
+    is_voter: bool
+    is_permanent_non_voter: bool
+
+
+class StoredVotes(TypedDict):
+    """The members of the cluster at the Raft index that the node has applied."""
+
+    index: int
+    members: list[Member]
+
+
+def wait_for_votes(
+    data_path: Path,
+    index: int,
+    timeout: float,
+    sleep: Callable[[float], None] = time.sleep,
+    monotonic: Callable[[], float] = time.monotonic,
+) -> StoredVotes:
+    """Return the votes as soon as the node has applied `index`. Raises FileError or VaultUnreachableError."""
+    deadline = monotonic() + timeout
+    while True:
+        votes = read_votes(data_path)
+        if votes["index"] >= index:
+            return votes
+        if monotonic() >= deadline:
+            raise VaultUnreachableError(
+                f"Cannot read the current votes: after {timeout:g} s, this node is still {index - votes['index']} Raft "
+                "entries behind the active site. Check that the leader reaches this node's cluster port, and read the "
+                "node's log."
+            )
+        sleep(0.2)
+
+
+def read_votes(data_path: Path) -> StoredVotes:
+    """Return the votes that the node has stored. Raises FileError."""
+    problem = f"Cannot read the votes from {data_path / DATABASE}"
+    try:
+        with open_directory(data_path) as directory, directory.read(DATABASE) as file:
+            indexes, configuration, non_voters = read_values(file.fileno(), _NAMES)
+        return _parse_votes(indexes or b"", configuration or b"", non_voters or b"{}")
+    except OSError as error:
+        raise FileError(f"{problem}: {explain(error)}. Check the path, and run this as root.") from error
+    except (DataError, IndexError, UnicodeDecodeError) as error:
+        raise FileError(f"{problem}: {error}. Check the votes with 'bao operator raft autopilot state'.") from error
+
+
+def _parse_votes(indexes: bytes, configuration: bytes, non_voters: bytes) -> StoredVotes:
+    listed = load_json(non_voters, dict) or {}
+    numbers, _texts = _parse_message(indexes)
+    _numbers, fields = _parse_message(configuration)
+    members = [_parse_member(value, listed) for field, value in fields if field == _SERVERS]
+    return {"index": numbers.get(_INDEX, 0), "members": members}
+
+
+def _parse_member(data: bytes, listed: dict[str, object]) -> Member:
+    numbers, fields = _parse_message(data)
+    texts = {field: value.decode() for field, value in fields}
+    node_id = texts.get(_ID, "")
+    return {
+        "id": node_id,
+        "address": texts.get(_ADDRESS, ""),
+        "is_voter": numbers.get(_SUFFRAGE, 0) == 0,
+        "is_permanent_non_voter": node_id in listed,
+    }
+
+
+def _parse_message(data: bytes) -> tuple[dict[int, int], list[tuple[int, bytes]]]:
+    """Return the numbers and the byte strings of a protobuf message, with their field numbers."""
+    numbers, strings, offset = {}, [], 0
+    while offset < len(data):
+        tag, offset = read_varint(data, offset)
+        number, offset = read_varint(data, offset)
+        field, wire_type = divmod(tag, 8)
+        if wire_type == _VARINT:
+            numbers[field] = number
+        elif wire_type == _BYTES and offset + number <= len(data):
+            strings.append((field, data[offset : offset + number]))
+            offset += number
+        else:
+            raise DataError("a Raft record has an unknown format")
+    return numbers, strings
