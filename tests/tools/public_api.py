@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """List the public API, and compare it with every release. See docs/reference/versioning.md.
 
-python -m tools.public_api     # at a release: add a record of the current API to tests/public_api/
+python -m tools.public_api     # at a release: add the current API to tests/public_api.json
 """
 
 from __future__ import annotations
@@ -27,12 +27,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rul
 from lab.situations import read_rules
 from tools.checkout import ROOT, read_galaxy, role_defaults
 
-RECORDS = ROOT / "tests" / "public_api"
+RECORD = ROOT / "tests" / "public_api.json"
 PLUGINS = {"module": "modules", "filter": "filter", "lookup": "lookup"}
-WIDER_TYPES = {("int", "float"), ("str", "path"), ("path", "str")}
+WIDER_TYPES = (("int", "float"), ("str", "path"), ("path", "str"))
 
 Api = dict[str, dict[str, Any]]
 """Properties by path, such as ``module/vault_unseal/option/url``: ``{"type": "str"}``."""
+Released = dict[str, list[dict[str, Any]]]
+"""Each set of properties that a path has had in a release, such as ``[{"type": "int"}, {"type": "raw"}]``."""
 Entries = Iterator[tuple[str, dict[str, Any]]]
 
 
@@ -70,6 +72,20 @@ def _list_plugin(path: str, file: Path) -> Entries:
     yield from _list_fields(f"{path}/return", constants.get("RETURN"))
 
 
+def list_playbook_variables(header: str, plays: str) -> set[str]:
+    """Return the variables that the header comment of a playbook documents.
+
+    An entry, ``# NAME, NAME  Description``, always counts, because a task file or an action can read the variable.
+    A name in a sentence counts only if the plays use it, because it can also be a module or an option.
+    """
+    entries = re.findall(r"(?m)^# (\w+(?:, \w+)*)  ", header)
+    variables = {name for entry in entries for name in entry.split(", ")}
+    for name in re.findall(r"(?<![.\w/])[a-z]+(?:_[a-z0-9]+)+\b(?![./]\w)", header):
+        if re.search(rf"(?<![.\w]){name}\b", plays):
+            variables.add(name)
+    return variables
+
+
 def _list_roles_and_playbooks() -> Entries:
     for file in ROOT.glob("roles/*/meta/argument_specs.yml"):
         yield (path := f"role/{file.parts[-3]}"), {}
@@ -83,9 +99,7 @@ def _list_roles_and_playbooks() -> Entries:
     for file in ROOT.glob("playbooks/*.yml"):
         yield (path := f"playbook/{file.stem}"), {}
         header, _start, plays = file.read_text().partition("\n- name:")
-        for name in re.findall(r"(?<![.\w/])[a-z]+(?:_[a-z0-9]+)+\b(?![./]\w)", header):
-            if re.search(rf"(?<![.\w]){name}\b", plays):
-                yield f"variable/{name}", {}
+        yield from ((f"variable/{name}", {}) for name in list_playbook_variables(header, plays))
         for tags in re.findall(r"(?m)^ +tags: (.+)", plays):
             yield from ((f"{path}/tag/{tag}", {}) for tag in re.findall(r"\w+", tags))
 
@@ -196,82 +210,98 @@ def _is_compatible(path: str, key: str, before: Mapping[str, Any], after: Mappin
     return old in (None, new) or (new is None and "/return/" in path)
 
 
-def list_breaks(old: Api, provided: Api, releases: Iterable[Api] = ()) -> list[str]:
+def _list_changes(released: Released, provided: Api) -> Iterator[str]:
+    """Yield a message for each incompatible property. If releases differ on a default, each of theirs is compatible."""
+    paths = released.keys() & provided.keys()
+    defaults: dict[int, list[Any]] = {}
+    for path in paths:
+        defaults.setdefault(id(provided[path]), []).extend(old.get("default") for old in released[path])
+    for path in paths:
+        new = provided[path]
+        for old in released[path]:
+            for key in old.keys() | new.keys():
+                before, after = old.get(key), new.get(key)
+                values = defaults[id(new)] if key == "default" else []
+                releases_differ = any(value != before for value in values)
+                if before == after or (releases_differ and after in (*values, None)):
+                    continue
+                if not _is_compatible(path, key, old, new):
+                    yield f"{path}: {key} changed from {before!r} to {after!r}"
+
+
+def list_breaks(released: Released, provided: Api) -> list[str]:
     """Return a message for each change that breaks a program.
 
     Args:
-        old: the API of one release.
+        released: the API of all releases.
         provided: today's API with its earlier names. All names of an item have the same object as their value.
-        releases: the APIs of all releases. If their defaults differ, today's default is one of them, or computed.
     """
-    defaults: dict[int, list[Any]] = {}
-    for api in releases:
-        for path in api.keys() & provided.keys():
-            defaults.setdefault(id(provided[path]), []).append(api[path].get("default"))
-    missing = old.keys() - provided.keys()
-    breaks = [f"{path} is missing" for path in missing if not any(path.startswith(f"{other}/") for other in missing)]
-    for path in old.keys() & provided.keys():
-        for key in old[path].keys() | provided[path].keys():
-            before, after = old[path].get(key), provided[path].get(key)
-            released = defaults.get(id(provided[path]), []) if key == "default" else []
-            if before == after or (any(value != before for value in released) and after in (*released, None)):
-                continue
-            if not _is_compatible(path, key, old[path], provided[path]):
-                breaks.append(f"{path}: {key} changed from {before!r} to {after!r}")
-    known = {id(provided[path]) for path in old.keys() & provided.keys()}
+    missing = released.keys() - provided.keys()
+    breaks = {f"{path} is missing" for path in missing if not any(path.startswith(f"{other}/") for other in missing)}
+    breaks.update(_list_changes(released, provided))
+    known = {id(provided[path]) for path in released.keys() & provided.keys()}
     for path, item in provided.items():
         owner = re.sub(r"(/option|/variable|/required)?/[^/]+$", "", path)
-        if item.get("required") and id(item) not in known and owner in old:
-            breaks.append(f"{path} is new and required")
+        if item.get("required") and id(item) not in known and owner in released:
+            breaks.add(f"{path} is new and required")
     return sorted(breaks)
 
 
-def read_releases() -> dict[str, Any]:
-    """Return the version and the API of each release, by the name of its record."""
-    return {file.stem: json.loads(file.read_text()) for file in sorted(RECORDS.glob("*.json"))}
+def read_record() -> tuple[dict[str, str], Released]:
+    """Return the version of each release by its name, and the API of all releases."""
+    record = json.loads(RECORD.read_text())
+    return record["releases"], record["api"]
 
 
-def compare_with_releases(api: Api) -> dict[str, list[str]]:
-    """Return the breaking changes by the name of the release."""
+def write_record(releases: Mapping[str, str], released: Released) -> None:
+    """Write the record, with one line for each path."""
+    lines = ",\n".join(f"{json.dumps(path)}: {json.dumps(released[path])}" for path in sorted(released))
+    RECORD.write_text(f'{{"releases": {json.dumps(releases)}, "api": {{\n{lines}\n}}}}\n')
+
+
+def add_release(released: Released, api: Api) -> Released:
+    """Return the API of all releases with that of one more release. Nothing is removed or replaced."""
+    extended = dict(released)
+    for path, properties in api.items():
+        recorded = released.get(path, [])
+        if properties not in recorded:
+            extended[path] = [*recorded, properties]
+    return extended
+
+
+def compare_with_releases(api: Api, released: Released) -> list[str]:
+    """Return the breaking changes of an API, which also provides its earlier names."""
     kept: Api = {f"module/{module}/return/{key}": {} for module, key in renamed.KEPT_RESULTS}
-    provided = add_earlier_names(api | kept, list_earlier_names(api))
-    apis = {name: release["api"] for name, release in read_releases().items()}
-    return {name: list_breaks(old, provided, apis.values()) for name, old in apis.items()}
-
-
-def write_record(name: str, version: str, api: Api) -> None:
-    """Write the record of a release, with one line for each item."""
-    lines = ",\n".join(f"{json.dumps(path)}: {json.dumps(item)}" for path, item in api.items())
-    (RECORDS / f"{name}.json").write_text(f'{{"version": "{version}", "api": {{\n{lines}\n}}}}\n')
+    return list_breaks(released, add_earlier_names(api | kept, list_earlier_names(api)))
 
 
 def _parse_version(version: str) -> tuple[int, ...]:
     return tuple(map(int, version.split(".")))
 
 
-def find_lowest_version(released: str, old: Api, api: Api) -> tuple[int, ...]:
-    """Return the lowest version that semantic versioning allows for the release after `released`."""
-    major, minor, patch = _parse_version(released)
-    return (major, minor + 1, 0) if api.keys() - old.keys() else (major, minor, patch + 1)
+def find_lowest_version(versions: Iterable[str], *, has_new_names: bool) -> tuple[int, ...]:
+    """Return the lowest version that semantic versioning allows after the released versions."""
+    major, minor, patch = max(map(_parse_version, versions))
+    return (major, minor + 1, 0) if has_new_names else (major, minor, patch + 1)
 
 
 def main() -> None:
-    """Add a record, unless the API breaks that of a release, or the version in galaxy.yml is too low."""
-    version, api, releases = read_galaxy()["version"], read_api(), read_releases()
+    """Add the API to the record, unless it breaks that of a release, or the version in galaxy.yml is too low."""
+    version, api = read_galaxy()["version"], read_api()
+    releases, released = read_record()
     if not re.fullmatch(r"\d+\.\d+\.\d+", version):
         sys.exit(f"Cannot release {version}: the version must be MAJOR.MINOR.PATCH.")
-    for name, breaks in compare_with_releases(api).items():
-        if breaks:
-            sys.exit(
-                "\n".join([f"Cannot release {version}: it breaks programs that were written for {name}.", *breaks])
-            )
-    if releases.get(version, {}).get("api") == api:
+    if breaks := compare_with_releases(api, released):
+        sys.exit("\n".join([f"Cannot release {version}: it breaks programs for an earlier release.", *breaks]))
+    extended = add_release(released, api)
+    if version in releases and extended == released:
         return
-    last = max(releases.values(), key=lambda release: _parse_version(release["version"]))
-    if _parse_version(version) < (lowest := find_lowest_version(last["version"], last["api"], api)):
+    new_names = api.keys() - released.keys()
+    lowest = find_lowest_version(releases.values(), has_new_names=bool(new_names))
+    if _parse_version(version) < lowest:
         sys.exit(f"Cannot release {version}: the version must be at least {'.'.join(map(str, lowest))}.")
-    write_record(version, version, api)
-    print(f"recorded {len(api)} public names of {version} in {RECORDS}")
+    write_record(releases | {version: version}, extended)
+    print(f"recorded {version} with {len(new_names)} new public names in {RECORD}")
 
 
 if __name__ == "__main__":

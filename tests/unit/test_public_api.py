@@ -8,20 +8,34 @@ from __future__ import annotations
 import pytest
 from tools import public_api
 from tools.checkout import read_galaxy
-from tools.public_api import add_earlier_names, compare_with_releases, list_breaks, read_api, read_releases
+from tools.public_api import (
+    add_earlier_names,
+    add_release,
+    compare_with_releases,
+    list_breaks,
+    list_playbook_variables,
+    read_api,
+    read_record,
+)
 
 URL, KEY, ADDRESS = (f"module/a/option/{name}" for name in ("url", "key", "address"))
 OPTION = {"type": "str", "default": "x", "choices": ["x", "y"]}
 OLD = {"module/a": {}, URL: OPTION}
+RELEASED = add_release({}, OLD)
 
 
 @pytest.mark.slow
 def test_the_api_of_every_release_is_provided():
-    releases = read_releases()
-    assert releases.keys() >= {"fec4a4d", "38bdca7f", "eaeefc41", "e99628c3", "736b05f8", "06d71445"}
-    assert read_galaxy()["version"] in {release["version"] for release in releases.values()}, "run `make release`"
-    messages = [f"{name}: {text}" for name, breaks in compare_with_releases(read_api()).items() for text in breaks]
-    assert not messages, "\n".join(messages)
+    releases, released = read_record()
+    assert releases.keys() >= {"fec4a4d", "38bdca7f", "07e8c1de"}
+    assert read_galaxy()["version"] in releases.values(), "run `make release`"
+    breaks = compare_with_releases(read_api(), released)
+    assert not breaks, "\n".join(breaks)
+
+
+def test_a_documented_variable_is_public_even_if_only_an_action_reads_it():
+    header = "# Set in_play, as in other_playbook.\n#\n# first_answer, second_answer  Answers, such as an_option."
+    assert list_playbook_variables(header, "hosts: '{{ in_play }}'") == {"in_play", "first_answer", "second_answer"}
 
 
 @pytest.mark.parametrize(
@@ -44,38 +58,62 @@ def test_the_api_of_every_release_is_provided():
     ],
 )
 def test_only_incompatible_changes_are_reported(new, broken):
-    breaks = list_breaks(OLD, add_earlier_names(new, [("module/a", "module/b")]), [OLD])
+    breaks = list_breaks(RELEASED, add_earlier_names(new, [("module/a", "module/b")]))
     assert [text.split()[0].rstrip(":") for text in breaks] == broken
 
 
 def test_a_required_option_with_an_alias_is_not_new():
     new = {"module/a": {}, ADDRESS: {"required": True}, f"{ADDRESS}/aliases/url": {}}
-    assert list_breaks({"module/a": {}, URL: {"required": True}}, add_earlier_names(new, [])) == []
+    assert list_breaks({"module/a": [{}], URL: [{"required": True}]}, add_earlier_names(new, [])) == []
 
 
 def test_a_default_on_which_releases_differ_is_one_of_theirs_or_computed():
     second, computed, third = (OLD | {URL: OPTION | {"default": value}} for value in ("y", None, "z"))
-    assert [len(list_breaks(OLD, api, [OLD, second])) for api in (OLD, second, computed, third)] == [0, 0, 0, 1]
+    released = add_release(RELEASED, second)
+    assert [len(list_breaks(released, api)) for api in (OLD, second, computed, third)] == [0, 0, 0, 2]
+
+
+@pytest.mark.parametrize("choices", [["x", "y"], ["x", "z"]])
+def test_the_choices_of_each_release_are_kept(choices):
+    released = add_release(RELEASED, OLD | {URL: OPTION | {"choices": ["x", "z"]}})
+    assert len(list_breaks(released, OLD | {URL: OPTION | {"choices": choices}})) == 1
+
+
+@pytest.fixture
+def release(tmp_path, monkeypatch):
+    """Return a function that releases an API after the release 1.2.3 of OLD."""
+    monkeypatch.setattr(public_api, "RECORD", tmp_path / "record.json")
+    public_api.write_record({"first": "1.2.3"}, RELEASED)
+
+    def run(api, version):
+        monkeypatch.setattr(public_api, "read_api", lambda: api)
+        monkeypatch.setattr(public_api, "read_galaxy", lambda: {"version": version})
+        public_api.main()
+
+    return run
 
 
 @pytest.mark.parametrize(
-    ("api", "version", "accepted"),
+    ("api", "version", "added"),
     [
-        (OLD, "1.2.4", True),
-        (OLD | {KEY: {}}, "1.2.4", False),
-        (OLD | {KEY: {}}, "1.3.0", True),
-        ({"module/a": {}}, "2.0.0", False),
+        (OLD, "1.2.4", {}),
+        (OLD | {KEY: {}}, "1.3.0", {KEY: [{}]}),
+        (OLD | {URL: OPTION | {"type": "raw"}}, "1.2.4", {URL: [OPTION, OPTION | {"type": "raw"}]}),
+        (
+            {"module/a": {}, ADDRESS: OPTION, f"{ADDRESS}/aliases/url": {}},
+            "1.3.0",
+            {ADDRESS: [OPTION], f"{ADDRESS}/aliases/url": [{}]},
+        ),
     ],
 )
-def test_a_release_adds_a_record(api, version, accepted, tmp_path, monkeypatch):
-    monkeypatch.setattr(public_api, "RECORDS", tmp_path)
-    monkeypatch.setattr(public_api, "read_api", lambda: api)
-    monkeypatch.setattr(public_api, "read_galaxy", lambda: {"version": version})
-    public_api.write_record("first", "1.2.3", OLD)
-    if accepted:
-        public_api.main()
-    else:
-        with pytest.raises(SystemExit, match="Cannot release"):
-            public_api.main()
-    records = {name: release["api"] for name, release in read_releases().items()}
-    assert records == {"first": OLD} | ({version: api} if accepted else {})
+def test_a_release_only_adds_to_the_record_and_can_be_repeated(api, version, added, release):
+    for _run in range(2):
+        release(api, version)
+        assert read_record() == ({"first": "1.2.3", version: version}, RELEASED | added)
+
+
+@pytest.mark.parametrize(("api", "version"), [(OLD, "1.2.3"), (OLD | {KEY: {}}, "1.2.4"), ({"module/a": {}}, "2.0.0")])
+def test_a_refused_release_changes_nothing(api, version, release):
+    with pytest.raises(SystemExit, match="Cannot release"):
+        release(api, version)
+    assert read_record() == ({"first": "1.2.3"}, RELEASED)
