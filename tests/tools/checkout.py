@@ -37,6 +37,11 @@ def role_defaults(role):
     return defaults
 
 
+def list_private_plugins(root: Path) -> list[Path]:
+    """Return the files of the modules, actions and filters that only the collection's roles and playbooks use."""
+    return sorted(file for kind in ("modules", "action", "filter") for file in root.glob(f"plugins/{kind}/_[!_]*.py"))
+
+
 def read_galaxy() -> dict[str, Any]:
     """Return the content of galaxy.yml."""
     return dict(yaml.safe_load((ROOT / "galaxy.yml").read_text()))

@@ -15,7 +15,15 @@ import tempfile
 from pathlib import Path
 
 from lab.cache import cache_directory, locked
-from tools.checkout import ROOT, collect_garbage_rarely, create_venv, files, read_galaxy
+from tools.checkout import (
+    ROOT,
+    collect_garbage_rarely,
+    copy_checkout,
+    create_venv,
+    files,
+    list_private_plugins,
+    read_galaxy,
+)
 from tools.reference import list_modules
 
 COLLECTION = "custodes.security_dr"
@@ -114,6 +122,14 @@ def _copy_pages(pages: Path) -> None:
             start_page.write("\n".join(lines))
 
 
+def copy_public_collection(collections: Path) -> None:
+    """Copy the checkout without its private plugins, because antsibull-docs writes a page for every plugin."""
+    collection = collections / "ansible_collections" / COLLECTION.replace(".", "/")
+    copy_checkout(collection)
+    for file in list_private_plugins(collection):
+        file.unlink()
+
+
 def _generate_reference(directory: Path, env: dict[str, str]) -> None:
     """Write the pages of the modules, filters and roles."""
     directory.mkdir(mode=0o755)
@@ -144,7 +160,9 @@ def main() -> None:
     """Build the site. Raises subprocess.CalledProcessError for any warning, such as a broken link."""
     install()
     with tempfile.TemporaryDirectory(prefix="custodes-docs-") as directory:
-        pages, env = Path(directory, "pages"), environment(ROOT / ".venv" / "collections")
+        pages, collections = Path(directory, "pages"), Path(directory, "collections")
+        env = environment(collections)
+        copy_public_collection(collections)
         _copy_pages(pages)
         _generate_reference(pages / "collection", env)
         # Do not use the conf.py from antsibull-docs, because it downloads link inventories from other sites.

@@ -25,7 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from lab.situations import read_rules
-from tools.checkout import ROOT, read_galaxy, role_defaults
+from tools.checkout import ROOT, list_private_plugins, read_galaxy, role_defaults
 
 RECORD = ROOT / "tests" / "public_api.json"
 PLUGINS = {"module": "modules", "filter": "filter", "lookup": "lookup"}
@@ -70,6 +70,13 @@ def _list_plugin(path: str, file: Path) -> Entries:
     yield path, {}
     yield from _list_fields(f"{path}/option", documentation.get("options"))
     yield from _list_fields(f"{path}/return", constants.get("RETURN"))
+
+
+def list_plugins() -> Entries:
+    """Yield the public plugins with their options and results. A name that begins with an underscore is private."""
+    for kind, directory in PLUGINS.items():
+        for file in ROOT.glob(f"plugins/{directory}/[!_]*.py"):
+            yield from _list_plugin(f"{kind}/{file.stem}", file)
 
 
 def list_playbook_variables(header: str, plays: str) -> set[str]:
@@ -144,9 +151,7 @@ def read_api() -> Api:
     """Return the public API of the checkout."""
     api = dict([*_list_roles_and_playbooks(), *_list_formats()])
     api["runtime"] = _describe(yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text()), "requires_ansible")
-    for kind, directory in PLUGINS.items():
-        for file in ROOT.glob(f"plugins/{directory}/[!_]*.py"):
-            api |= _list_plugin(f"{kind}/{file.stem}", file)
+    api |= list_plugins()
     api |= {f"alert/{rule['alert']}": _describe(rule["labels"], "severity") for rule in read_rules() if "alert" in rule}
     api |= {f"detection-rule/{name}": {"severity": rule.severity} for name, rule in RULES.items()}
     for command in COMMANDS:
@@ -285,12 +290,20 @@ def find_lowest_version(versions: Iterable[str], *, has_new_names: bool) -> tupl
     return (major, minor + 1, 0) if has_new_names else (major, minor, patch + 1)
 
 
+def check_private_plugins(version: str) -> None:
+    """Exit if a private plugin has a version, because antsibull-changelog would announce it as new."""
+    for file in list_private_plugins(ROOT):
+        if re.search(r"(?m)^version_added:", file.read_text()):
+            sys.exit(f"Cannot release {version}: the changelog would list {file.name}. Remove its version_added.")
+
+
 def main() -> None:
     """Add the API to the record, unless it breaks that of a release, or the version in galaxy.yml is too low."""
     version, api = read_galaxy()["version"], read_api()
     releases, released = read_record()
     if not re.fullmatch(r"\d+\.\d+\.\d+", version):
         sys.exit(f"Cannot release {version}: the version must be MAJOR.MINOR.PATCH.")
+    check_private_plugins(version)
     if breaks := compare_with_releases(api, released):
         sys.exit("\n".join([f"Cannot release {version}: it breaks programs for an earlier release.", *breaks]))
     extended = add_release(released, api)

@@ -6,8 +6,8 @@
 from __future__ import annotations
 
 import pytest
-from tools import public_api
-from tools.checkout import read_galaxy
+from tools import checkout, docs, public_api, reference
+from tools.checkout import list_private_plugins, read_galaxy
 from tools.public_api import (
     add_earlier_names,
     add_release,
@@ -83,6 +83,7 @@ def test_the_choices_of_each_release_are_kept(choices):
 def release(tmp_path, monkeypatch):
     """Return a function that releases an API after the release 1.2.3 of OLD."""
     monkeypatch.setattr(public_api, "RECORD", tmp_path / "record.json")
+    monkeypatch.setattr(public_api, "list_private_plugins", lambda _root: list_private_plugins(tmp_path))
     public_api.write_record({"first": "1.2.3"}, RELEASED)
 
     def run(api, version):
@@ -117,3 +118,34 @@ def test_a_refused_release_changes_nothing(api, version, release):
     with pytest.raises(SystemExit, match="Cannot release"):
         release(api, version)
     assert read_record() == ({"first": "1.2.3"}, RELEASED)
+
+
+def write_plugin(root, name, extra=""):
+    file = root / "plugins" / f"{name}.py"
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(f'DOCUMENTATION = """\nshort_description: Test\nextends_documentation_fragment: []\n{extra}"""\n')
+    return file.relative_to(root)
+
+
+@pytest.mark.parametrize("name", ["modules/_private", "filter/_private"])
+def test_a_release_is_refused_if_the_changelog_would_list_a_private_plugin(name, release, tmp_path):
+    write_plugin(tmp_path, name, "version_added: 1.3.0")
+    with pytest.raises(SystemExit, match=r"_private\.py"):
+        release(OLD, "1.3.0")
+    write_plugin(tmp_path, name)
+    release(OLD, "1.3.0")
+
+
+def test_a_private_plugin_is_neither_in_the_api_nor_in_the_reference(tmp_path, monkeypatch):
+    root = tmp_path / "checkout"
+    public = {write_plugin(root, f"{kind}/shown") for kind in ("modules", "action", "filter")}
+    private = {write_plugin(root, f"{kind}/_hidden") for kind in ("modules", "action", "filter")}
+    for tool in (checkout, public_api, reference):
+        monkeypatch.setattr(tool, "ROOT", root)
+    monkeypatch.setattr(checkout, "files", lambda: public | private)
+
+    assert dict(public_api.list_plugins()).keys() == {"module/shown", "filter/shown"}
+    assert reference.list_modules(building_blocks=False).keys() == {"shown"}
+    docs.copy_public_collection(tmp_path)
+    collection = tmp_path / "ansible_collections/custodes/security_dr"
+    assert {file.relative_to(collection) for file in collection.rglob("*.py")} == public

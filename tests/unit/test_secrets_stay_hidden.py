@@ -24,8 +24,9 @@ PLUGINS = Path(__file__).resolve().parents[2] / "plugins"
 # A module with an action plugin contains only documentation.
 MODULES = sorted(
     path
+    for prefix in ("", "_")
     for pattern in ("vault_*.py", "ca_*.py")
-    for path in (PLUGINS / "modules").glob(pattern)
+    for path in (PLUGINS / "modules").glob(prefix + pattern)
     if not (PLUGINS / "action" / path.name).exists()
 )
 SECRET_OPTIONS = {

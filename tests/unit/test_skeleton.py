@@ -34,7 +34,7 @@ def python_files(*directories: str) -> list[Path]:
     )
 
 
-MODULES = [path for path in python_files("plugins/modules") if not path.name.startswith("_")]
+MODULES = python_files("plugins/modules")
 MODULE_UTILS = python_files("plugins/module_utils")
 PLAYBOOKS = sorted(path for path in (ROOT / "playbooks").glob("*.yml") if not path.is_symlink())
 

@@ -32,8 +32,9 @@ ROOT = Path(__file__).resolve().parents[3]
 ROLES = sorted(path.parent.parent for path in (ROOT / "roles").glob("*/meta/argument_specs.yml"))
 MODULES = sorted(
     path.stem
+    for prefix in ("", "_")
     for pattern in ("vault_*.py", "ca_*.py", "alert*_alert*.py", "alert_*.py", "prometheus_*.py")
-    for path in (ROOT / "plugins" / "modules").glob(pattern)
+    for path in (ROOT / "plugins" / "modules").glob(prefix + pattern)
     if not (ROOT / "plugins" / "action" / path.name).exists()
 )
 FRAGMENTS = {
