@@ -27,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
     describe_invalid_nodes,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import RunResult
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.files import write_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import FAILED, RECOVERED
 
 STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]
@@ -100,6 +101,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             names = ("objective", "rpo_objective", "problem", "failed_task", "versions")
             details: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}
             result = recovery.end(RunResult(status, **details), now, options["logs"], options["require_canaries"])
-            return custom_playbook.write_metrics(options["metrics_file"], result, now) if writes else result
+            return write_metrics(options["metrics_file"], result, now) if writes else result
         except (RecoveryError, FileError) as error:
             return {"failed": True, "msg": Redactor(options).text(str(error)), "error_type": type(error).__name__}

@@ -26,7 +26,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal, hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
     Host,
@@ -91,11 +92,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         try:
             settings = read_settings(args["options"], task_vars or {})
             if previous is None:
-                context = procedure.start(settings, terminal, self._task.check_mode)
+                context = opening.start(settings, terminal, self._task.check_mode)
             else:
-                context = procedure.resume(settings, terminal, previous)
+                context = opening.resume(settings, terminal, previous)
             through = args["through"] or previous["through"]
-            return procedure.advance(context, through, args["answers"])
+            return procedures.advance(context, through, args["answers"])
         except CustodesError as error:
             return {"failed": True, "msg": hide_secrets(settings, str(error)), "error_type": type(error).__name__}
         except Exception as error:

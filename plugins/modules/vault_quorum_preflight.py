@@ -196,7 +196,7 @@ def main() -> None:
         options = module.params
         clients = [VaultClient(module.connection(spec["url"])) for spec in options["nodes"]]
         names = ("nodes", "lost", "earlier_plan", "survivors_served", "verify_with_key_shares", "generate_root_enabled")
-        return {"changed": False, **check_quorum(clients, *(options[name] for name in names))}
+        return {"changed": False, **check_quorum(clients, *(options[name] for name in names)).to_dict()}
 
     module.run(action)
 

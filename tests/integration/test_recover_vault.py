@@ -18,7 +18,8 @@ from typing import Any
 import hvac
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import write_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Restart, Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import Restart
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from integration.run_ansible import Ansible
 from lab import Lab

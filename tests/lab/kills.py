@@ -19,7 +19,7 @@ import time
 import warnings
 from dataclasses import dataclass, replace
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.step import BaseStep
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import data_steps as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.verified_upload import (
     VerifiedUpload,
@@ -109,13 +109,12 @@ def _control(recovery, cluster, kill, pipe):
                 # A run that has lost a node need not wait long for it.
                 object.__setattr__(contexts[-1].settings, "wait_timeout", 4)
 
-    def watch_step(step, function):
-        def run(context):
-            contexts.append(context)
-            reach(step.code)
-            function(context)
+    perform = BaseStep.perform
 
-        return run
+    def watch_step(step, context):
+        contexts.append(context)
+        reach(step.code)
+        perform(step, context)
 
     def watch_answer(operation, *arguments):
         result = answer(operation, *arguments)
@@ -143,7 +142,7 @@ def _control(recovery, cluster, kill, pipe):
             reach("upload half sent")
         return read(file, min(size, half - file.tell()) if file.tell() < half and size > 0 else size)
 
-    procedure._STEPS.update({step: watch_step(step, function) for step, function in procedure._STEPS.items()})
+    BaseStep.perform = watch_step
     recovery.answer, VaultClient.request, VerifiedUpload.read = watch_answer, watch_request, watch_read
     if kill and kill.victim != CONTROLLER and kill.moment.startswith("upload"):
         # The step reads these limits before the moment of the kill.

@@ -18,10 +18,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.inspection import inspect_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.raft_data import back_up_data, wait_until_closed
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.step import BaseStep
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import search_log
 
 from .playbook import Finished, Origin
@@ -42,7 +44,7 @@ class Outcome(Finished):
     """
 
     action: str | None = None
-    failed_step: Step | None = None
+    failed_step: BaseStep | None = None
     code: Code | None = None
     commands: tuple[tuple[str, str], ...] = ()
 
@@ -112,10 +114,9 @@ class Recovery:
         For a step on hosts, that is after the operations. If a function raises Killed, the status is -9.
         """
         settings, lines = replace(self.settings, **overrides), []
-        self._run, self._commands = {}, []
-        steps = {step: _after(hook, procedure._STEPS[step]) for step, hook in (before or {}).items()}
+        self._run, self._commands = None, []
         try:
-            with mock.patch.dict(procedure._STEPS, steps):
+            with mock.patch.object(BaseStep, "perform", _with_hooks(before or {})):
                 result = self._advance(settings, Terminal(lines.append, lines.append), check)
         except CustodesError as error:
             result = {"failed": True, "msg": str(error)}
@@ -130,23 +131,23 @@ class Recovery:
         return self._outcome(2 if result.get("failed") else 0, output, settings)
 
     def _outcome(self, status, output, settings):
-        failure = self._run.get("failure", {})
+        failure = self._run and self._run.failure
         return Outcome(
             status,
             output,
             Path(settings.directory),
-            self._run.get("plan", {}).get("action"),
-            Step.of(failure["step"]) if failure else None,
-            Code(failure["code"]) if failure.get("code") else None,
+            self._run and self._run.action,
+            procedures.choose_procedure(settings).find(failure.step) if failure else None,
+            Code(failure.code) if failure and failure.code else None,
             tuple(self._commands),
         )
 
     def _call(self, context, answers=()):
         self._run = context.run
-        return procedure.advance(context, Step.FINISH.number, answers)
+        return procedures.advance(context, Step.FINISH.number, answers)
 
     def _advance(self, settings, terminal, check):
-        result = self._call(procedure.start(settings, terminal, check))
+        result = self._call(opening.start(settings, terminal, check))
         while not result["ended"]:
             request = result["request"]
             if request["task"] == "ask_key_shares":
@@ -156,7 +157,7 @@ class Recovery:
             changes = [one for one in request["operations"] if one["name"] in ("stop", "start", "set_aside")]
             self._commands += [(one["name"], one["host"]) for one in changes]
             answers = [{"item": one, **self.answer(one, terminal, check)} for one in request["operations"]]
-            result = self._call(procedure.resume(settings, terminal, result), answers)
+            result = self._call(opening.resume(settings, terminal, result), answers)
         return result
 
     def answer(self, operation, terminal, check):
@@ -179,9 +180,12 @@ class Recovery:
             return {"error": str(error)}
 
 
-def _after(hook, step):
-    def run(context):
-        hook()
-        step(context)
+def _with_hooks(hooks):
+    perform = BaseStep.perform
+
+    def run(step, context):
+        if step in hooks:
+            hooks[step]()
+        perform(step, context)
 
     return run

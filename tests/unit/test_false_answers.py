@@ -10,7 +10,6 @@ import threading
 from collections import deque
 from http.client import HTTPConnection
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock, create_autospec
 
@@ -31,7 +30,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pr
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import PortForward
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import data_steps as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
@@ -48,11 +46,6 @@ ROLES = Path(__file__).parents[2] / "roles"
 def evaluate(role: str, name: str, variables: dict[str, Any]) -> Any:
     defined = DataLoader().load_from_file(str(ROLES / role / "vars/main.yml"), trusted_as_template=True)
     return Templar(DataLoader(), {**defined, **variables}).template(defined[name])
-
-
-@pytest.mark.parametrize(("leader", "expected"), [("b", ["b"]), (None, ["a"])])
-def test_shamir_restore_goes_to_the_leader_of_the_plan(leader: str | None, expected: list[str]) -> None:
-    assert [restore._get_leader(SimpleNamespace(plan={"leader": leader}, nodes=["a", "b"]))] == expected
 
 
 def test_long_timestamp_does_not_reach_the_slow_parser(monkeypatch: pytest.MonkeyPatch) -> None:

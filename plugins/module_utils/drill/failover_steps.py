@@ -62,7 +62,7 @@ def _prepare_move(part: RunningPart, step: Step, _outcome: Json) -> Json:
         return {"is_due": True, "options": options}
     # Only a finished failover can be reversed. A vault_failover_command that keeps failing must not prevent that.
     journal = _read_unfinished(part)
-    without_command = {"command": ""} if journal.get("run", {}).get("command_problem") else {}
+    without_command = {"command": ""} if (journal.get("failover") or {}).get("command_problem") else {}
     return {"is_due": bool(journal), "options": {**options, **without_command}}
 
 

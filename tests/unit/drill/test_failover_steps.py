@@ -34,8 +34,8 @@ def moved(to, seconds):
     return {"record": record, "record_files": [f"/records/{to}.json"]}
 
 
-def interrupt(directory, **run):
-    Journal.new(directory, ["https://b-1"], TIME).add("Plan", {}, TIME, {"failover": {"to": "b"}, "run": run})
+def interrupt(directory, **facts):
+    Journal.new(directory, ["https://b-1"], TIME).add("Plan", {}, TIME, {"failover": {"to": "b", **facts}})
 
 
 def prepare(part, code):

@@ -5,8 +5,7 @@
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import journal, opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
 from unit.vault.fake import URL
@@ -20,6 +19,6 @@ def start(vault, tmp_path, monkeypatch):
 
     def start_run(**options):
         settings = Settings(**{"directory": str(tmp_path), "snapshot": "/backups", "nodes": [URL], **options})
-        return procedure.start(settings, Terminal(print, print))
+        return opening.start(settings, Terminal(print, print))
 
     return start_run

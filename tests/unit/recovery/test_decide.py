@@ -4,43 +4,57 @@
 """Test the order of the steps of a recovery."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Node, Restart, Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.decide import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.failure_steps import (
+    decide_after_failure,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Node
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.run import Failure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.decide import decide
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.nodes import (
     can_rejoin,
-    decide,
     may_be_hung,
     nodes_to_start,
     nodes_to_stop,
     restart_reason,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import (
+    HungNodes,
+    LockedOutNodes,
+    NeedsRestart,
+    Restart,
+    RestoreRun,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from unit.recovery.journals import finish, make_journal
 
 EMPTY, JOINED, DOWN = Node(up=True, empty=True), Node(up=True), Node(up=False)
 PREFLIGHT = "choose inspect lock plan check_risks"
 VERIFY = "join read_canaries postcheck wait_redundant finish"
 GENERATED_NAME = {"temporary_cluster_name": "vault-cluster-0a1b2c3d"}
+MISSED_KEYS = NeedsRestart("MISSED_KEYS")
 NO_HOSTS = {"controls": False}
 
 
+def make_run(changes):
+    """Return the journal and the settings of a new recovery of the hosts a, b and c."""
+    progress = RestoreRun(controls=True, reports={name: {} for name in "abc"})
+    return make_journal("abc", [progress, progress.plan], {"action": "initialize", "seal_type": "awskms", **changes})
+
+
 def make_state(changes):
-    """Return the state of a new recovery of the hosts a, b and c. Each change goes to the part that has its name."""
-    plan = {"action": "initialize", "seal_type": "awskms", "standby_reads": False, "set_aside": []}
-    run = dict.fromkeys(("check_mode", "drill", "asks_age_key", "asks_key_shares", "kubernetes", "repair"))
-    run |= {"step": "start", "controls": True, "excluded": [], "origin_urls": [], "plan": plan}
-    run |= {"hosts": {name: name for name in "abc"}, "reports": {name: {} for name in "abc"}}
-    state = {"nodes": list("abc"), "run": run}
-    for name, value in changes.items():
-        (plan if name in plan else run if name in run else state)[name] = value
-    return state
+    return make_run(changes)[0]
 
 
-def walk(state, cluster):
-    """Return the steps of a run in which only the stop of the other nodes changes the state."""
-    steps = []
-    while step := decide(state, cluster):
+def walk(changes, cluster, faults=()):
+    """Return the steps of a run. `faults` has the fault that a step leaves behind."""
+    (journal, settings), steps = make_run(changes), []
+    while step := decide(journal, settings, cluster):
         steps.append(step.code)
-        state["run"]["step"] = step.code
+        finish(journal, step)
         if step is Step.STOP_OTHERS:
-            state["stopped"] = nodes_to_stop(state, cluster)
+            journal.state["stopped"] = nodes_to_stop(journal, cluster)
+        if step in (Step.RESTART, Step.REPAIR, Step.REJOIN) or step in faults:
+            journal.get(RestoreRun).fault = dict(faults).get(step)
     return " ".join(steps)
 
 
@@ -62,31 +76,51 @@ def walk(state, cluster):
             [DOWN, JOINED, JOINED],
             f"choose inspect lock start_down inspect_again plan check_risks {VERIFY}",
         ),
-        ({"action": "nothing", "asks_key_shares": True}, [JOINED] * 3, "choose inspect lock plan discard"),
+        ({"action": "nothing", "key_threshold": 1}, [JOINED] * 3, "choose inspect lock plan discard"),
         ({"check_mode": True, "set_aside": ["a"], "restore": "begun"}, [DOWN, EMPTY, EMPTY], f"{PREFLIGHT} discard"),
         ({**NO_HOSTS, "set_aside": ["a"]}, [], f"{PREFLIGHT} set_aside initialize restore {VERIFY}"),
         (
-            {**NO_HOSTS, "asks_age_key": True, "asks_key_shares": True, "origin_urls": ["old"]},
+            {**NO_HOSTS, "store": {"age_recipients": []}, "key_threshold": 1, "origin_urls": ["old"]},
             [],
             f"ask_age_key choose inspect lock plan ask_key_shares query_origin check_risks initialize restore {VERIFY}",
         ),
         (
-            {"action": "verify", "repair": "MISSED_KEYS", "dynamic_canaries": ["db"]},
+            {"action": "verify", "fault": MISSED_KEYS, "dynamic_canaries": ["db"]},
             [JOINED] * 3,
-            f"{PREFLIGHT} join repair join_again read_again issue_credentials postcheck wait_redundant finish",
+            f"{PREFLIGHT} repair join_again read_again issue_credentials postcheck wait_redundant finish",
         ),
     ],
 )
 def test_steps_of_a_run(changes, nodes, expected):
-    assert walk(make_state(changes), dict(zip("abc", nodes, strict=False))) == expected
+    assert walk(changes, dict(zip("abc", nodes, strict=False))) == expected
 
 
-@pytest.mark.parametrize(("needs_logs", "expected"), [(False, "fail"), (True, "read_logs fail")])
-@pytest.mark.parametrize("step", [step.code for step in Step if step.number])
-def test_only_the_report_follows_a_failure(step, needs_logs, expected):
-    state = make_state({"step": step})
-    state["run"]["failure"] = {"needs_logs": needs_logs}
-    assert walk(state, {}) == expected
+@pytest.mark.parametrize(
+    ("faults", "expected"),
+    [
+        ({Step.RESTORE: MISSED_KEYS}, "join read_canaries"),
+        ({Step.READ_CANARIES: MISSED_KEYS}, "join read_canaries repair join_again read_again"),
+        (
+            {Step.JOIN: MISSED_KEYS, Step.JOIN_AGAIN: LockedOutNodes(["b"])},
+            "join repair join_again rejoin join_emptied read_again",
+        ),
+        (
+            {Step.JOIN: HungNodes({"b": "timeout"}), Step.READ_JOIN_LOGS: LockedOutNodes(["b"])},
+            "join read_join_logs rejoin join_emptied read_again",
+        ),
+    ],
+)
+def test_each_fault_is_repaired_once(faults, expected):
+    steps = walk({}, dict.fromkeys("abc", EMPTY), faults)
+    assert steps.endswith(f"restore restart {expected} postcheck wait_redundant finish")
+
+
+@pytest.mark.parametrize(("needs_logs", "expected"), [(False, ["fail"]), (True, ["read_logs", "fail"])])
+def test_only_the_report_follows_a_failure(needs_logs, expected):
+    journal = make_state({})
+    while step := decide_after_failure(journal.run, Failure("join", "", "", None, "", needs_logs)):
+        finish(journal, step)
+    assert journal.run.done == expected
 
 
 @pytest.mark.parametrize(
@@ -137,7 +171,7 @@ def test_only_an_interrupted_recovery_starts_nodes(changes, expected):
     ],
 )
 def test_reason_for_a_restart(changes, expected):
-    assert restart_reason(make_state(changes)) is expected
+    assert restart_reason(make_state(changes), changes.get("drill", False)) is expected
 
 
 @pytest.mark.parametrize(
@@ -145,15 +179,14 @@ def test_reason_for_a_restart(changes, expected):
     [({}, True), (NO_HOSTS, False), ({"check_mode": True}, False), ({"data_directories": {}}, False)],
 )
 def test_a_half_initialized_node_is_emptied_before_the_plan(changes, expected):
-    state = make_state({"data_directories": {"a": "/data"}, **changes})
-    state["run"]["half_initialized"] = True
-    assert ("set_aside_first plan" in walk(state, dict.fromkeys("abc", EMPTY))) is expected
+    changes = {"data_directories": {"a": "/data"}, "is_half_initialized": True, **changes}
+    assert ("set_aside_first plan" in walk(changes, dict.fromkeys("abc", EMPTY))) is expected
 
 
 @pytest.mark.parametrize(("url", "one_node", "expected"), [("b", True, True), ("a", True, False), ("b", False, False)])
 def test_only_a_node_that_joins_the_restored_node_is_stopped_if_it_hangs(url, one_node, expected):
     state = make_state({"one_node": one_node, "restore": "done"})
-    assert may_be_hung(state, url) is expected
+    assert may_be_hung(state.state, url) is expected
 
 
 @pytest.mark.parametrize(

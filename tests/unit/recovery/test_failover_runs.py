@@ -23,9 +23,9 @@ def sites(request, vault, tmp_path, start):
 
 def test_an_election_in_the_moment_of_the_plan_is_awaited(sites):
     sites.serve(["a1"])
-    result, state = sites.run("", check=True, on_line=lambda _line: sites.serve(["a2"], 200), wait_timeout=60)
+    result, _state = sites.run("", check=True, on_line=lambda _line: sites.serve(["a2"], 200), wait_timeout=60)
     assert not result.get("failed"), result
-    assert (state["run"]["sites"]["planned"], state["run"]["sites"]["leader"]) == (True, "a2")
+    assert " PLANNED" in sites.output
 
 
 @pytest.mark.parametrize("lost", [[], ["a3"]])

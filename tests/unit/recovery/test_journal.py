@@ -18,14 +18,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base import p
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook_lock import Holder, LockHeldError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.custom_playbook import CANARY_STEP, Recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.custom_playbook import Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import (
     INIT_FILE,
     JOURNAL_FILE,
     Journal,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import RunResult
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import FAILED, RECOVERED
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import (
+    CANARY_STEP,
+    FAILED,
+    RECOVERED,
+)
 
 NODES = ["https://vault-1:8200", "https://vault-2:8200"]
 START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)

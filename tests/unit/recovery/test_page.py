@@ -19,12 +19,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.page import MAX_LENGTH, printable
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import custom_playbook as process
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import JOURNAL_FILE, Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import files
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import (
     RunResult,
     build_record,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.html_page import html
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import FAILED, RECOVERED
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import (
+    CANARY_STEP,
+    FAILED,
+    RECOVERED,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import (
     markdown,
     summary_lines,
@@ -383,7 +388,7 @@ class TestUnwritablePage:
         return recovery
 
     def end(self, recovery: process.Recovery, status: str) -> dict[str, Any]:
-        recovery.step(process.CANARY_STEP, {}, {}, START + timedelta(seconds=10))
+        recovery.step(CANARY_STEP, {}, {}, START + timedelta(seconds=10))
         return recovery.end(RunResult(status, 900, problem="a\ud800b"), START + timedelta(seconds=20))
 
     @pytest.mark.parametrize("status", [RECOVERED, FAILED])
@@ -405,7 +410,7 @@ class TestUnwritablePage:
         def fail_to_render(_record: Any, _directory: str) -> str:
             raise ImportError("No module named 'jinja2'")
 
-        monkeypatch.setattr(process, "html", fail_to_render)
+        monkeypatch.setattr(files, "html", fail_to_render)
         result = self.end(recovery, RECOVERED)
         assert "No module named 'jinja2'" in result["warnings"][0]
         assert not result.get("failed")

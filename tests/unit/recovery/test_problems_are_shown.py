@@ -8,13 +8,19 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_request
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common import end_steps as end
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Node
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import rebuild_steps as quorum
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Node
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import vote_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.plan import Plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.progress import QuorumRun
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import summary_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import host_steps as hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import preflight_steps as prepare
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import (
+    NeedsRestart,
+    RestoreRun,
+)
 from unit.recovery.test_report import make_record
 from unit.vault.fake import URL
 
@@ -37,7 +43,7 @@ def test_failed_operation_is_shown_with_its_host_and_cause(monkeypatch, stream):
 
 def test_record_names_every_host_of_an_incomplete_lock(start):
     context = start()
-    context.run["locks"] = [{"item": f"vault-{n}", "msg": msg} for n, msg in enumerate(["no SSH", "no SSH", "full"])]
+    context.run.locks = [{"item": f"vault-{n}", "msg": msg} for n, msg in enumerate(["no SSH", "no SSH", "full"])]
     prepare.lock(context)
     warning = context.state["steps"][-1]["detail"]["warning"]
     assert [warning.count(text) for text in ("vault-0", "vault-1", "vault-2", "no SSH", "full")] == [1] * 5
@@ -45,18 +51,20 @@ def test_record_names_every_host_of_an_incomplete_lock(start):
 
 def test_record_has_the_stop_command_that_failed(start, monkeypatch):
     context = start(nodes=[URL, "https://b"])
-    context.run["plan"], context.state["stopped"] = {"standby_reads": False}, ["https://b"]
+    context.state["stopped"] = ["https://b"]
+    context.journal.put(progress := RestoreRun(controls=True))
     context.answers = [{"item": {"host": "b", "name": "stop"}, "error": "no such unit"}]
     monkeypatch.setattr(context, "observe", lambda: {"https://b": Node(up=True)})
     hosts.note_stop(context)
-    assert (context.run["controls"], context.state["stopped"]) == (False, [])
+    assert (progress.controls, context.state["stopped"]) == (False, [])
     assert "no such unit" in context.state["steps"][-1]["detail"]["problem"]
 
 
 def test_terminal_has_the_result_without_the_steps(start, monkeypatch, capsys):
     record = make_record()
     result = {"record": record, "summary": summary_lines(record), "record_files": ["a.html"]}
-    monkeypatch.setattr(end, "_end", Mock(return_value=result))
+    monkeypatch.setattr(end, "end_run", Mock(return_value=result))
+    monkeypatch.setattr(end, "require_canary_step", Mock())
     end.finish(start())
     output = capsys.readouterr().out
     assert ("Status: recovered" in output, record["steps"][0]["name"] in output) == (True, False)
@@ -65,18 +73,21 @@ def test_terminal_has_the_result_without_the_steps(start, monkeypatch, capsys):
 @pytest.mark.parametrize(("known", "count"), [({"voters": 2}, "2"), ({}, "at least 1")])
 def test_absent_nodes_are_named_once_with_the_number_of_voters(start, known, count):
     context = start()
-    plan = {"lost": ["v2", "v3", "v4"], "to_rejoin": ["v2"], "peers": [{"non_voter": False}, {"non_voter": True}]}
-    context.run.update(quorum=plan, **known)
-    quorum.note_absent(context)
+    plan = {
+        "lost": ["v2", "v3", "v4"],
+        "to_rejoin": ["v2"],
+        "peers": [{"id": "v1", "non_voter": False}, {"non_voter": True}],
+    }
+    context.journal.put(QuorumRun(plan=Plan(**plan), **known))
+    vote_steps.note_absent(context)
     problem = context.state["steps"][-1]["detail"]["problem"]
     assert [problem.count(text) for text in (f": {count}.", "v2", "v3", "v4", "old data")] == [1, 0, 1, 1, 1]
 
 
 def test_step_2_repeats_the_request_for_the_age_key(start):
-    context = start()
-    context.run["asks_age_key"] = True
+    context = start(snapshot="latest", store={"type": "filesystem", "path": "/backups", "age_recipients": []})
     for through in (1, 2):
-        result = procedure.advance(context, through)
+        result = procedures.advance(context, through)
         assert (result["again"], result["request"]["task"], result["request"]["operations"]) == (
             True,
             "ask_age_key",
@@ -102,6 +113,6 @@ def test_a_start_lifts_the_start_limit_of_its_unit(monkeypatch, command, reset):
 
 def test_the_restart_after_the_restore_also_counts_as_the_repair(start):
     context = start()
-    context.run["repair"] = "MISSED_KEYS"
+    context.journal.put(progress := RestoreRun(fault=NeedsRestart("MISSED_KEYS")))
     hosts.note_restart(context)
-    assert not context.run["repair"]
+    assert progress.fault is None

@@ -14,10 +14,14 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.custom_playbook import CANARY_STEP, Recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.custom_playbook import Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import JOURNAL_FILE
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import RunResult
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import FAILED, RECOVERED
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import (
+    CANARY_STEP,
+    FAILED,
+    RECOVERED,
+)
 
 START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
 NODES = ["https://vault-1:8200", "https://vault-2:8200"]

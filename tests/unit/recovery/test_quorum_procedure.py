@@ -9,13 +9,17 @@ from pathlib import Path
 from unittest import mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import observation as check
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.decide import decide
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.plan import Plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.progress import QuorumRun, StrayNode
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from unit.recovery.journals import finish, make_journal
 from unit.recovery.test_quorum_preflight import DATA, STATES
 
 PLAN = {"action": "recover", "lost": ["b", "c"], "to_reset": ["b"], "to_rejoin": ["b", "c"]}
@@ -31,14 +35,19 @@ JOURNALS = sorted(Path(__file__).parents[2].glob("released/*/quorum_journal/*.js
     ("plan", "run", "facts", "expected"),
     [
         ({}, {}, {}, f"{RESET} {CREATE} {REJOIN} {END}"),
-        ({}, {"asks_key_shares": True}, {}, f"ask_key_shares {RESET} {CREATE} {REJOIN} {END}"),
+        ({}, {"key_threshold": 1}, {}, f"ask_key_shares {RESET} {CREATE} {REJOIN} {END}"),
         ({"action": "nothing"}, {}, {}, "discard"),
         ({}, {"check_mode": True}, {}, "lock_hosts lock discard"),
         ({"action": "rejoin"}, {}, {}, f"{RESET} wait_leader {REJOIN} {END}"),
         ({}, {}, {"product": "OpenBao"}, f"{RESET} {CREATE} {REJOIN} promote {END}"),
-        ({}, {"asks_token": True}, {}, f"{RESET} {CREATE} {REJOIN} ask_token promote_with_token {END}"),
+        (
+            {},
+            {"ask_token": True, "voter_problem": "denied"},
+            {},
+            f"{RESET} {CREATE} {REJOIN} ask_token promote_with_token {END}",
+        ),
         ({}, {}, {"dynamic_canaries": ["db"]}, f"{RESET} {CREATE} {REJOIN} issue_credentials {END}"),
-        ({}, {"repair": "MISSED_KEYS"}, {}, f"{RESET} {CREATE} start_lost start_lost join join_again read_again {END}"),
+        ({}, {"has_missed_keys": True}, {}, f"{RESET} {CREATE} start_lost start_lost join join_again read_again {END}"),
         (
             {"to_reset": [], "to_rejoin": []},
             {},
@@ -54,22 +63,25 @@ JOURNALS = sorted(Path(__file__).parents[2].glob("released/*/quorum_journal/*.js
     ],
 )
 def test_order(plan, run, facts, expected):
-    run = {"step": "start", "kubernetes": None, "check_mode": False, "started": [], **run}
-    state, steps = {"product": "Vault", "run": run, **facts}, []
-    while step := decide(state):
+    journal, settings = make_journal("abc", [progress := QuorumRun()], {"product": "Vault", **run, **facts})
+    steps = []
+    while step := decide(journal, settings):
         steps.append(step)
-        run["step"] = step.code
+        finish(journal, step)
         if step is Step.PLAN_QUORUM:
-            run["quorum"] = {**PLAN, **plan}
+            progress.plan = Plan(**{**PLAN, **plan})
+            journal.run.action = progress.plan.action
         if step is Step.START_LOST:
-            run["started"].append(run["quorum"]["to_rejoin"][len(run["started"])])
+            progress.started.append(progress.to_start[0])
     assert [step.code for step in steps] == f"read_data plan_quorum {expected}".split()
     assert steps == sorted(steps, key=lambda step: step.number)
 
 
 def test_no_second_node_starts_after_one_has_used_another_directory():
-    run = {"step": "start_lost", "kubernetes": None, "check_mode": False, "quorum": PLAN, "started": ["b"]}
-    assert decide({"run": {**run, "stray": {"host": "b"}}}) is Step.STOP_STRAY
+    progress = QuorumRun(plan=Plan(**PLAN), started=["b"], stray=StrayNode("b", ""))
+    journal, settings = make_journal("abc", [progress], {"action": "recover"})
+    finish(journal, Step.START_LOST)
+    assert decide(journal, settings) is Step.STOP_STRAY
 
 
 @pytest.mark.parametrize("slash", ["", "/"])
@@ -94,11 +106,11 @@ def test_a_released_journal_continues_with_its_plan(tmp_path, source, slash):
 
     with mock.patch.object(check, "read_cluster") as read:
         read.return_value.check_config.return_value.nodes = health
-        result = procedure.advance(procedure.start(settings, terminal), 4)
+        result = procedures.advance(opening.start(settings, terminal), 4)
         while operations := result["request"]["operations"]:
             asked.update({one["name"]: one["options"] for one in operations})
             answers = [{"item": one, **data, "in_use": states[one["host"]] != "dead"} for one in operations]
-            result = procedure.advance(procedure.resume(settings, terminal, result), 4, answers)
+            result = procedures.advance(opening.resume(settings, terminal, result), 4, answers)
             assert not result.get("failed"), result["msg"]
 
     assert old.get("lock_id") in (None, asked["lock"]["holder"]["id"])

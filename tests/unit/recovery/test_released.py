@@ -23,7 +23,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job as lost_window
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import lock as node_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.custom_playbook import Recovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Restart
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import plan as quorum
@@ -31,8 +30,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import RECOVERED
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import marker
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import preflight_steps as prepare
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.decide import restart_reason
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.nodes import restart_reason
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.observation import plan_recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import Restart, RestoreRun
 from unit.modules.runner import Runner
 from unit.recovery import test_quorum_preflight as quorum_nodes
 from unit.vault import fake
@@ -92,11 +92,11 @@ def plan_with_a_host(start, source, directory, snapshot, **changes):
     now = datetime.now(timezone.utc).isoformat()
     old = copy(source, directory / "journal.json", nodes=[fake.URL], last_at=now, **changes)
     context = start(hosts=[Host("one", fake.URL)], auth={"token": "hvs.t"}, target_token="hvs.t")
-    assert (context.run["resumed"], context.state["steps"]) == (True, old["steps"])
-    context.run.update(origin_urls=[], controls=True, reports={"one": {"data_directory": None, "stop_problem": ""}})
+    assert (context.run.resumed, context.state["steps"]) == (True, old["steps"])
+    context.journal.put(RestoreRun(controls=True, reports={"one": {"data_directory": None, "stop_problem": ""}}))
     context.save({"chosen": snapshot})
     prepare.plan(context)
-    return context.plan["action"], restart_reason(context.state)
+    return context.run.action, restart_reason(context.journal)
 
 
 def serve(vault, monkeypatch, cluster_id):

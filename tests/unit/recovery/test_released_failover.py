@@ -13,7 +13,7 @@ import shutil
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import _read_recovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import read_site, write_site
 from unit.recovery.test_released import RELEASED, copy
@@ -40,8 +40,8 @@ def fail_over(start, directory, sites, until):
     settings = Settings("", auth={"token": "hvs.t"}).for_failover(list(HOSTS.values()), options)
     context, answers, requests = start(**vars(settings)), [], {}
     while until not in requests:
-        result = procedure.advance(context, 7, answers)
-        assert "failure" not in context.run
+        result = procedures.advance(context, 7, answers)
+        assert not context.run.failure
         step, answers = result["request"]["step"], []
         requests[step] = result["request"]["operations"]
         for operation in requests[step]:

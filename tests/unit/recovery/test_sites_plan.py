@@ -7,15 +7,25 @@ from dataclasses import replace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.facts import Node, Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.decide import decide
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.plan import (
-    Member,
-    Planner,
-    describe,
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Node
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.run import Failure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.cases import (
+    AlreadyActive,
+    HandOver,
+    MoveVotes,
+    Promote,
+    RestoreStaged,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.decide import decide
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.plan import make_plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.plan_summary import describe
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.progress import FailoverRun
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.sites import Member
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.sites import Sites as View
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
+from unit.recovery.journals import finish, make_journal
 
 A, B = ["a1", "a2"], ["b1", "b2"]
 ADDRESSES = {name: [f"192.0.2.{number}"] for number, name in enumerate([*A, *B], 1)}
@@ -95,8 +105,8 @@ class Sites:
         return self.health(B, http_status=429, **running).health(["b1"], http_status=200)
 
     def plan(self, to="b", lost=(), earlier=None, *, accepts_seal=False, has_other_snapshot=False):
-        planner = Planner(list(self.members.values()), to, lost, earlier)
-        return planner.plan(accepts_seal=accepts_seal, has_other_snapshot=has_other_snapshot)
+        view = View(list(self.members.values()), to, lost, earlier or {})
+        return make_plan(view, accepts_seal=accepts_seal, has_other_snapshot=has_other_snapshot)
 
 
 @pytest.fixture(params=["OpenBao", "Vault"])
@@ -105,34 +115,36 @@ def sites(request):
 
 
 def pick(plan, *names):
-    return [plan[name] for name in names]
+    return [getattr(plan, name) for name in names]
 
 
 def test_with_a_leader_the_failover_is_planned_and_only_vault_stops_the_old_site(sites):
     plan = sites.plan()
 
-    assert pick(plan, "planned", "to_block", "to_reset", "staged") == [True, [], [], None]
-    assert pick(plan, "hands_over", "to_stop", "to_start") == ([False, [], []] if plan["follows"] else [True, A, B])
+    assert pick(plan, "to_block", "to_reset") == [[], []]
+    assert pick(plan, "case", "to_stop", "to_start") == (
+        [MoveVotes(), [], []] if plan.follows else [HandOver(False), A, B]
+    )
 
 
 def test_reachable_old_hosts_are_stopped_and_the_others_are_blocked(sites):
     plan = sites.kill(["a1"]).plan(lost=["a1"])
 
-    assert pick(plan, "planned", "to_stop", "to_block", "hands_over") == [False, ["a2"], ["a1"], False]
-    assert plan["promotes"] == plan["follows"]
+    assert pick(plan, "to_stop", "to_block") == [["a2"], ["a1"]]
+    assert type(plan.case) is (Promote if plan.follows else RestoreStaged)
     assert "database passwords" in describe(plan, "b", "1 min")[-1]
 
 
 def test_the_newest_staged_snapshot_is_chosen():
     newer = {**STAGED, "name": "prod-2.snap", "taken_at": "2026-01-01T00:15:00+00:00"}
 
-    assert Sites("Vault").kill(A).report(["b2"], staged=newer).plan(lost=A)["staged"] == {"host": "b2", **newer}
+    assert Sites("Vault").kill(A).report(["b2"], staged=newer).plan(lost=A).case.staged == {"host": "b2", **newer}
 
 
 def test_the_fence_includes_the_raft_addresses_of_lost_peers_but_not_those_of_the_own_site():
     sites = Sites("OpenBao").kill(A).report(["b1"], peer_addresses={"a1": ["198.51.100.1"], "b2": ["198.51.100.4"]})
 
-    assert sites.plan(lost=A)["addresses"][""] == ["198.51.100.1"]
+    assert sites.plan(lost=A).addresses[""] == ["198.51.100.1"]
 
 
 @pytest.mark.parametrize(
@@ -169,7 +181,7 @@ def test_without_a_staged_snapshot_another_one_is_needed():
 
     with pytest.raises(RecoveryError, match="staged snapshot"):
         sites.plan(lost=A)
-    assert sites.plan(lost=A, has_other_snapshot=True)["restores"]
+    assert sites.plan(lost=A, has_other_snapshot=True).case == RestoreStaged({})
 
 
 def test_a_second_site_of_another_cluster_gets_no_votes():
@@ -180,14 +192,13 @@ def test_a_second_site_of_another_cluster_gets_no_votes():
 def test_an_old_site_that_returns_with_a_leader_is_only_stopped(sites):
     plan = sites.fail_over().plan()
 
-    assert pick(plan, "settled", "leader", "to_stop", "returned") == [True, "b1", A, A]
-    assert pick(plan, "restores", "promotes", "to_reset") == [False, False, []]
+    assert pick(plan, "case", "to_stop", "returned", "to_reset") == [AlreadyActive(was_planned=True), A, A, []]
 
 
 def test_the_failback_sets_the_outdated_data_aside_and_hands_over_from_the_new_leader(sites):
     plan = sites.fail_over().plan("a")
 
-    assert pick(plan, "planned", "leader", "to_reset", "to_start") == [True, "b1", A, A]
+    assert pick(plan, "case", "to_reset", "to_start") == [MoveVotes() if plan.follows else HandOver(False), A, A]
 
 
 def test_outdated_data_is_never_promoted():
@@ -205,62 +216,87 @@ def test_an_unfinished_failover_blocks_the_failback(sites):
 def test_a_handover_that_has_begun_to_stop_the_old_site_stays_planned():
     plan = Sites("Vault").stop(A).plan(earlier={"planned": True, "stopping": True})
 
-    assert pick(plan, "planned", "hands_over", "staged", "to_stop") == [True, False, None, A]
+    assert pick(plan, "case", "to_stop") == [HandOver(has_last_snapshot=True), A]
 
 
 def test_an_interrupted_failover_becomes_planned_if_the_old_site_returns_before_the_fence(sites):
-    assert sites.plan(earlier={"planned": False})["planned"]
+    assert sites.plan(earlier={"planned": False}).case.is_planned
 
 
 def test_the_temporary_cluster_of_an_interrupted_handover_is_not_taken_for_the_active_site():
     sites = Sites("Vault").fail_over()
     sites.report(B, record={**FAILED_OVER, "generation": 3, "outdated": [], "blocked": []})
 
-    assert sites.plan("a", earlier={"planned": True})["leader"] == "b1"
-    assert not sites.stop(B).plan("a", earlier={"planned": True}, has_other_snapshot=True)["planned"]
+    assert sites.plan("a", earlier={"planned": True}).case == HandOver(has_last_snapshot=False)
+    assert not sites.stop(B).plan("a", earlier={"planned": True}, has_other_snapshot=True).case.is_planned
 
 
-def walk(plan, fails_at=None, **facts):
-    """Return the steps of a run, in which the recovery finds empty nodes that it does not control."""
-    run = {"step": "start", "done": [], "sites": plan, "check_mode": False, "drill": False, "controls": False}
-    run |= {"asks_confirmation": False, "asks_key_shares": False, "asks_age_key": False, "kubernetes": None}
-    run |= {"plan": {"action": "initialize", "set_aside": [], "standby_reads": False}, "excluded": []}
-    state, steps = {"run": run, "nodes": ["b1"], "failover": {"to": "b", **facts}}, []
-    while Step.FINISH not in steps and Step.FAIL not in steps:
-        steps.append(step := decide(state, lambda: {"b1": Node(up=True, empty=True)}))
-        run["step"] = step.code
-        if step is fails_at:
-            run["failure"] = {"needs_logs": False}
+def test_a_promotion_that_another_controller_finishes_is_not_called_planned():
+    sites = Sites("OpenBao").fail_over().stop(A).report(B, record={**FAILED_OVER, "complete": False})
+
+    case = sites.plan().case
+
+    assert (type(case), case.has_leader, case.is_planned) == (Promote, True, False)
+
+
+def walk(plan, fails_at="", **changes):
+    """Return the steps of a run, in which a restore finds empty nodes that it does not control."""
+    changes = {"failover_confirm": "site-b", "action": "initialize", "failover": {"to": "b"}, **changes}
+    journal, settings = make_journal(["b1"], [FailoverRun()], changes)
+    journal.put(plan)
+    steps = []
+    while not {"finish", "fail", "discard"} & set(steps):
+        step = decide(journal, settings, lambda: {"b1": Node(up=True, empty=True)})
+        steps.append(step.code)
+        if step.code == fails_at:
+            journal.run.failure = Failure(step.code, "", "", None, "")
             continue
-        run["done"].append(step.code)
-        state["failover"]["stopping"] = state["failover"].get("stopping") or step is Step.LAST_SNAPSHOT
-    return steps
+        finish(journal, step)
+        if step is Step.LAST_SNAPSHOT:
+            journal.state["failover"]["stopping"] = True
+    return " ".join(steps)
 
 
-def is_in_order(steps, *expected):
-    return [step for step in steps if step in expected] == list(expected)
-
-
-def test_the_clients_are_blocked_only_after_every_check_and_the_old_site_stops_before_the_restore():
-    before = (Step.CONFIRM_SITES, Step.CHECK_RISKS, Step.INITIALIZE, Step.BLOCK_CLIENTS, Step.LAST_SNAPSHOT, Step.FENCE)
-    after = (Step.RESTORE, Step.POSTCHECK, Step.RUN_COMMAND, Step.MARK_SITES, Step.WAIT_REDUNDANT, Step.FINISH)
-
-    assert is_in_order(walk(Sites("Vault").plan()), *before, *after)
-
-
-def test_an_unplanned_failover_fences_first_and_moves_the_clients_after_the_canaries(sites):
-    plan = sites.kill(A).plan(lost=A)
-    promote = (Step.PROMOTE_COPY, Step.POSTCHECK, Step.MOVE_VOTES, Step.RUN_COMMAND)
-    restore = (Step.RESTORE, Step.POSTCHECK, Step.RUN_COMMAND, Step.WAIT_REDUNDANT)
-
-    assert is_in_order(walk(plan), Step.CONFIRM_SITES, Step.FENCE, *(promote if plan["follows"] else restore))
+PLAN = "inspect_sites plan_sites confirm_sites"
+PREPARE = "choose inspect lock plan check_risks initialize"
+RESTORE = "restore join read_canaries postcheck run_command mark_sites wait_redundant"
+MOVE = "fence join_target move_votes read_again postcheck run_command mark_sites"
+END = "conclude unlock_sites finish"
 
 
 @pytest.mark.parametrize(
-    ("fails_at", "rolls_back"),
-    [(Step.PLAN_SITES, False), (Step.CHECK_RISKS, True), (Step.LAST_SNAPSHOT, True), (Step.FENCE, False)],
+    ("plan", "expected"),
+    [
+        (lambda: Sites("OpenBao").plan(), f"open_target {MOVE}"),
+        (lambda: Sites("OpenBao").fail_over().plan("a"), f"clear_target open_target {MOVE}"),
+        (
+            lambda: Sites("OpenBao").kill(A).plan(lost=A),
+            "fence promote_copy empty_followers join_target read_again postcheck move_votes run_command mark_sites",
+        ),
+        (lambda: Sites("Vault").plan(), f"open_target {PREPARE} block_clients last_snapshot fence {RESTORE}"),
+        (lambda: Sites("Vault").stop(A).plan(earlier={"stopping": True}), f"fence {PREPARE} {RESTORE}"),
+        (lambda: Sites("Vault").kill(A).plan(lost=A), f"fence {PREPARE} {RESTORE}"),
+        (
+            lambda: Sites("Vault").fail_over().plan(),
+            "open_target fence join_target read_again postcheck run_command mark_sites wait_redundant",
+        ),
+    ],
+    ids=["move the votes", "failback", "promote", "hand over", "resumed handover", "restore staged", "already active"],
 )
-def test_a_handover_rolls_back_until_the_last_snapshot_is_verified(fails_at, rolls_back):
-    steps = walk(Sites("Vault").plan(), fails_at)
+def test_the_steps_of_each_case(plan, expected):
+    assert walk(plan()) == f"{PLAN} {expected} {END}"
 
-    assert steps[steps.index(fails_at) + 1 :] == [Step.ROLL_BACK] * rolls_back + [Step.FAIL]
+
+@pytest.mark.parametrize(
+    ("changes", "prompt"), [({"failover_confirm": ""}, "ask_confirmation"), ({"key_threshold": 3}, "ask_key_shares")]
+)
+def test_the_hosts_are_inspected_again_after_every_prompt(changes, prompt):
+    assert f"plan_sites {prompt} inspect_sites_again confirm_sites" in walk(Sites("OpenBao").plan(), **changes)
+
+
+@pytest.mark.parametrize(
+    ("fails_at", "expected"),
+    [("plan_sites", "fail"), ("check_risks", "roll_back fail"), ("last_snapshot", "roll_back fail"), ("fence", "fail")],
+)
+def test_a_handover_rolls_back_until_the_last_snapshot_is_verified(fails_at, expected):
+    assert walk(Sites("Vault").plan(), fails_at).endswith(f"{fails_at} {expected}")

@@ -13,12 +13,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RecoveryError,
     VaultApiError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common import canary_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import context as context_module
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import data_steps as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import preflight_steps as prepare
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import verify_steps as verify
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.plan import INITIALIZE, REPLACE
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import (
+    RestorePlan,
+    RestoreRun,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.verified_upload import (
     mark_unchanged,
 )
@@ -37,7 +42,7 @@ def choose(context, monkeypatch, address):
     monkeypatch.setattr(prepare, "find", lambda *_arguments: found(address))
     monkeypatch.setattr(context, "observe", dict)
     prepare.choose(context)
-    return context.run["origin_urls"]
+    return context.journal.get(RestoreRun).origin_urls
 
 
 @pytest.mark.parametrize(
@@ -73,7 +78,7 @@ def test_recovery_recognizes_its_nodes(start, monkeypatch, address, listed, same
     context = start(nodes=[listed], hosts=hosts, production=hosts)
     origins = choose(context, monkeypatch, address if same else "")
     expected = ({listed: "one"}, [], []) if same else ({}, [address], [address])
-    assert (context.run["hosts"], context.run["excluded"], origins) == expected
+    assert (context.run.hosts, context.run.excluded, origins) == expected
 
 
 def test_downloads_are_separate_from_records_and_safety_snapshots(start, tmp_path, monkeypatch):
@@ -86,7 +91,8 @@ def test_downloads_are_separate_from_records_and_safety_snapshots(start, tmp_pat
 def replacing(start, vault, monkeypatch):
     """Return the context of a run that replaces a cluster."""
     context = start(target_token="hvs.t")
-    context.run["plan"] = {"action": "replace", "cluster_id": "old", "leader": URL, "seal_type": "awskms"}
+    context.run.action, context.run.seal_type = "replace", "awskms"
+    context.journal.put(RestoreRun(plan=RestorePlan(cluster_id="old", leader=URL)))
     context.state["chosen"] = CHOSEN
     monkeypatch.setattr(restore, "create_marker", Mock())
     upload = Mock(gather_peers=Mock(return_value=0), wait_for_nodes=Mock(return_value=(0, None)))
@@ -117,7 +123,7 @@ def test_every_run_takes_a_safety_snapshot_and_keeps_the_original(replacing, mon
 
 @pytest.mark.parametrize(("safety", "expected"), [(None, False), ("a", True), ("b", False)])
 def test_journal_records_whether_the_restore_keeps_the_keys(replacing, safety, expected):
-    replacing.run["safety_key_generation"] = safety
+    replacing.journal.get(RestoreRun).safety_key_generation = safety
     restore.restore(replacing)
     assert replacing.state["restore_keeps_keys"] is expected
     assert restore.upload.restore.call_args.kwargs["sha256"] == CHOSEN["sha256"]
@@ -136,7 +142,7 @@ def refusal(code, unchanged=True):
     ],
 )
 def test_record_says_whether_the_restore_needed_force(replacing, seal, answers, forces):
-    replacing.plan["seal_type"], restore.upload.restore.side_effect = seal, answers
+    replacing.run.seal_type, restore.upload.restore.side_effect = seal, answers
     restore.restore(replacing)
     assert [call.kwargs["force"] for call in restore.upload.restore.call_args_list] == forces
     assert replacing.state["steps"][-1]["detail"]["forced"] is forces[-1]
@@ -144,7 +150,7 @@ def test_record_says_whether_the_restore_needed_force(replacing, seal, answers, 
 
 @pytest.mark.parametrize(("seal", "forced"), [("shamir", True), ("awskms", None)])
 def test_journal_has_the_force_before_the_upload(replacing, seal, forced):
-    replacing.plan["seal_type"], restore.upload.restore.side_effect = seal, KeyboardInterrupt
+    replacing.run.seal_type, restore.upload.restore.side_effect = seal, KeyboardInterrupt
     with pytest.raises(KeyboardInterrupt):
         restore.restore(replacing)
     assert replacing.state["steps"][-1]["detail"].get("forced") is forced
@@ -160,7 +166,7 @@ def test_journal_has_the_force_before_the_upload(replacing, seal, forced):
     ],
 )
 def test_other_failures_are_not_forced_and_only_a_refusal_is_forgotten(replacing, seal, error, state):
-    replacing.plan["seal_type"], restore.upload.restore.side_effect = seal, error
+    replacing.run.seal_type, restore.upload.restore.side_effect = seal, error
     with pytest.raises(VaultApiError):
         restore.restore(replacing)
     assert [call.kwargs["force"] for call in restore.upload.restore.call_args_list] == [False]
@@ -179,9 +185,14 @@ def test_remaining_marker_makes_the_next_run_restore_again(replacing, monkeypatc
 def test_record_lists_a_restore_without_proof(start, vault, monkeypatch, problem, count):
     node(vault, URL, 200)
     context = start(auth={"token": "hvs.t"})
-    context.run["marker_problem"], context.state["secrets"] = problem, []
-    monkeypatch.setattr(verify, "check_cluster", Mock(return_value={"problems": [], "leases": [], "unchecked": []}))
-    verify.postcheck(context)
+    context.state["restore"] = "done"
+    monkeypatch.setattr(verify, "check_marker", Mock(return_value=problem))
+    monkeypatch.setattr(verify, "read_everywhere", Mock(return_value=Mock(stale_nodes=[], checks=[], describe=list)))
+    verify.read_again(context)
+    monkeypatch.setattr(
+        canary_steps, "check_cluster", Mock(return_value={"problems": [], "leases": [], "unchecked": []})
+    )
+    canary_steps.postcheck(context)
     assert len(context.state["postcheck"]["unchecked"]) == count
 
 
@@ -193,14 +204,14 @@ def test_journal_has_no_token_that_a_server_quotes(start, vault, tmp_path, monke
     vault.on("GET", "sys/internal/ui/mounts/kv/a", errors(f"bad header {token}"), 400)
     vault.on("GET", "kv/a", errors(f"bad header {token}"), 400)
     found = {"problems": [f"bad header {token}"], "leases": [], "unchecked": [f"bad header {token}"]}
-    monkeypatch.setattr(verify, "check_cluster", Mock(return_value=found))
+    monkeypatch.setattr(canary_steps, "check_cluster", Mock(return_value=found))
     context = start(auth=auth, dynamic_canaries=["kv/a"])
-    context.run["canary_code"], context.state["secrets"] = None, []
+    context.state["secrets"] = []
     vault.on("POST", "auth/token/revoke-self", b"", 204)
     with context.cleanup:
-        verify.issue_credentials(context)
+        canary_steps.issue_credentials(context)
         with pytest.raises(RecoveryError):
-            verify.postcheck(context)
+            canary_steps.postcheck(context)
     assert len(vault.sent("POST", "auth/token/revoke-self")) == (0 if auth else 1)
     journal = (tmp_path / "journal.json").read_text()
     assert (journal.count("bad header"), token in journal) == (3, False)
@@ -218,8 +229,15 @@ def test_journal_has_no_token_that_a_server_quotes(start, vault, tmp_path, monke
 def test_a_placeholder_is_refused_only_if_the_plan_needs_it(start, monkeypatch, threshold, action, token, refused):
     context = start(key_shares=["CHANGEME"], target_key_shares=["CHANGEME"], target_token=token)
     context.state["chosen"] = CHOSEN
-    context.run.update(plan={"key_threshold": threshold, "action": action}, hosts={}, reports={})
+    context.run.key_threshold, context.run.action = threshold, action
     monkeypatch.setattr(prepare, "assess", assess := Mock(return_value=[]))
     with pytest.raises(RecoveryError, match=refused) if refused else nullcontext():
         prepare.check_risks(context)
     assert assess.called != bool(refused)
+
+
+@pytest.mark.parametrize(("leader", "expected"), [("https://b", "https://b"), (None, URL)])
+def test_the_restore_goes_to_the_leader_of_the_plan(start, leader, expected):
+    context = start(nodes=[URL, "https://b"])
+    context.journal.put(RestoreRun(plan=RestorePlan(leader=leader)))
+    assert restore._get_leader(context) == expected

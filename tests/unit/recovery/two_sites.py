@@ -3,7 +3,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Two simulated sites of three hosts, against which a test runs the procedure of a failover."""
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures as procedure
+import json
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
@@ -87,12 +90,14 @@ class TwoSites:
         hosts = [Host(name, url, site=name[0]) for name, url in URLS.items()]
         failover = {"to": to, "lost": lost, "confirm": f"site-{to}", "directory": str(self.directory)}
         settings = Settings("", **{"auth": {"token": "hvs.t"}, "wait_timeout": 0.3, **options})
-        context = procedure.start(settings.for_failover(hosts, failover), Terminal(say, say), check)
-        result = procedure.advance(context, 7)
+        settings, terminal = settings.for_failover(hosts, failover), Terminal(say, say)
+        context = opening.start(settings, terminal, check)
+        result = procedures.advance(context, 7)
         self.requested = []
         while not result["ended"] and result["request"]["step"] != until:
             self.requested.append(result["request"]["step"])
-            result = procedure.advance(context, 7, [*map(self._answer, result["request"]["operations"])])
+            context = opening.resume(settings, terminal, json.loads(json.dumps(result)))
+            result = procedures.advance(context, 7, [*map(self._answer, result["request"]["operations"])])
         return result, context.state
 
     def _answer(self, operation):

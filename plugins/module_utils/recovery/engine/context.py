@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timezone
 from functools import cached_property
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import Any, NamedTuple, TypeVar, cast
 
 from ...base.errors import VaultConfigError, VaultError
 from ...base.redaction import Redactor, list_values, mask_values
@@ -25,8 +25,9 @@ from ...vault.connection import Connection
 from ...vault.generate_root import generate_root
 from ...vault.operator import revoke
 from ...vault.statefulset import StatefulSet, open_statefulset
-from .facts import Node, Run, RunPlan, State
+from .facts import State
 from .journal import Journal, check_lock
+from .run import Run
 from .settings import Settings
 
 _Value = TypeVar("_Value")
@@ -35,6 +36,17 @@ _SECRET_OPTIONS = (
     *("service_account_key", "access_token", "account_key", "sas_token", "age_identity", "proxies"),
 )
 """Options of the login and of the stores."""
+
+
+class Node(NamedTuple):
+    """The answer of a node's sys/health. A node that does not respond is neither `up` nor `empty`."""
+
+    up: bool
+    empty: bool = False
+
+
+Cluster = Mapping[str, Node]
+"""The nodes that are inventory hosts, by address."""
 
 
 @dataclass(frozen=True)
@@ -67,22 +79,29 @@ class Context:
     @property
     def state(self) -> State:
         """The facts in the journal."""
-        return cast("State", self.journal.data)
+        return self.journal.state
 
     @property
     def run(self) -> Run:
         """The progress of this run. The procedure saves it after each step."""
-        return self.state["run"]
+        return self.journal.run
 
     @property
-    def plan(self) -> RunPlan:
-        """The plan, which is empty until the step PLAN."""
-        return self.run.get("plan", {})
+    def has_ended(self) -> bool:
+        """Whether a step has ended the run."""
+        return bool(self.outcome.get("ended"))
+
+    @property
+    def keeps_locks(self) -> bool:
+        """Whether the cluster stays locked if the run ends now. Only this directory can resume such a recovery."""
+        if self.settings.drill or "record" in self.outcome:
+            return False
+        return self.journal.may_have_changed_nodes()
 
     @property
     def nodes(self) -> list[str]:
         """The addresses of the nodes. The first node is restored, or is a survivor."""
-        return self.run.get("nodes") or self.state["nodes"]
+        return self.run.nodes
 
     @property
     def running(self) -> list[str]:
@@ -97,21 +116,21 @@ class Context:
     @cached_property
     def statefulset(self) -> StatefulSet:
         """The StatefulSet, if the nodes are pods. Raises KubectlError."""
-        return open_statefulset(self.run["kubernetes"])
+        return open_statefulset(self.run.kubernetes)
 
     def save(self, facts: State | None = None) -> None:
         """Write the journal. Raises FileError, also if ansible-playbook was killed and another run may own the file."""
-        check_lock(self.run["lock"])
+        check_lock(self.run.lock)
         self.journal.record_facts(**(facts or {}))
 
     def record(self, name: str, facts: State | None = None, **detail: Any) -> None:
         """Save facts, and add a line to the steps of the record. Raises FileError."""
-        check_lock(self.run["lock"])
+        check_lock(self.run.lock)
         self.journal.add(name, self.clean(detail), datetime.now(timezone.utc), facts or {})
 
     def connection(self, url: str, namespace: str = "") -> Connection:
         """Return the connection to a node. Vault accepts most requests of a recovery only in the root namespace."""
-        return make_connection(self.settings, url, namespace, self.run["kubernetes"])
+        return make_connection(self.settings, url, namespace, self.run.kubernetes)
 
     def client(self, url: str, token: str | None = None) -> VaultClient:
         """Return a client for a node."""
@@ -136,7 +155,7 @@ class Context:
             return Node(up=True, empty=status == 501 and health.get("initialized") is False)
 
         with ThreadPoolExecutor(16) as pool:
-            return dict(zip(self.run["hosts"], pool.map(read, self.run["hosts"])))
+            return dict(zip(self.run.hosts, pool.map(read, self.run.hosts)))
 
     @contextmanager
     def root_token(self, key_shares: Sequence[str], cancel_existing: bool = True) -> Iterator[str]:

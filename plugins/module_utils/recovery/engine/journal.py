@@ -1,22 +1,28 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Journal of a recovery: its steps, their times, and the facts that a later run needs to resume it."""
+"""The journal: the finished steps, the facts that a later run needs to resume, and the progress of this run.
+
+A call of a procedure has one `Journal`, and only that object reads and writes the file.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar, cast
 
-from ...base.errors import (
-    FileError,
-)
+from ...base.errors import FileError
 from ...base.files import explain, write_json
 from ...base.paths import remove_file, rename
 from ...base.playbook_lock import is_alive
+from .facts import State
 from .journal_formats import JOURNAL_FORMAT, read_journal
+from .run import Run
+from .stored import Stored
+
+_Part = TypeVar("_Part", bound=Stored)
 
 JOURNAL_FILE = "journal.json"
 INIT_FILE = "init.json"
@@ -26,7 +32,7 @@ The restore invalidates these credentials, and the file is removed when the reco
 """
 
 MARKER_FILE = "marker.json"
-"""Marker of the last restore. See marker.py."""
+"""Marker of the last restore. See restore/marker.py."""
 
 ABANDONED_AFTER = timedelta(hours=24)
 """A journal that is idle for longer is not resumed, unless its recovery may have changed a node."""
@@ -43,7 +49,7 @@ class Journal:
 
     Attributes:
         directory: directory of the recovery.
-        data: content of the file. `state.State` describes its facts.
+        data: content of the file. `facts.State` describes its facts.
         writes: False for check mode, which keeps the journal in memory.
     """
 
@@ -51,6 +57,7 @@ class Journal:
         self.directory = directory
         self.data = data
         self.writes = writes
+        self._parts: dict[type[Stored], Stored] = {}
 
     @classmethod
     def load(cls, directory: Path) -> Journal | None:
@@ -66,6 +73,42 @@ class Journal:
         started = now.isoformat(timespec="milliseconds")
         times = {"started_at": started, "last_at": started}
         return cls(directory, {"format": JOURNAL_FORMAT, **times, "nodes": list(nodes), "runs": 0, "steps": []})
+
+    @property
+    def state(self) -> State:
+        """The facts that outlive this run."""
+        return cast("State", self.data)
+
+    @property
+    def run(self) -> Run:
+        """The progress of this run that all procedures have."""
+        return self.get(Run)
+
+    def get(self, kind: type[_Part]) -> _Part:
+        """Return a part of the progress of this run. A part that no step has put there has its defaults."""
+        if kind not in self._parts:
+            self.put(kind())
+        return cast("_Part", self._parts[kind])
+
+    def put(self, part: Stored) -> None:
+        """Add a part to the progress of this run, or replace it. The next write saves it."""
+        self._parts[type(part)] = part
+
+    def continue_run(self) -> bool:
+        """Take over the progress that an earlier call in this run has saved. Return False if there is none."""
+        saved = self.data.get("run") or {}
+        if "parts" not in saved:
+            return False
+        for content in (saved, *saved["parts"]):
+            self.put(Stored.load(content))
+        return True
+
+    def dump(self) -> dict[str, Any]:
+        """Return the content of the file."""
+        if Run in self._parts:
+            parts = [part.dump() for part in self._parts.values() if part is not self.run]
+            self.data["run"] = {**self.run.dump(), "parts": parts}
+        return self.data
 
     def is_old(self, now: datetime) -> bool:
         """Return whether the journal was idle for so long that it may belong to another incident."""
@@ -138,9 +181,14 @@ class Journal:
             except OSError as error:
                 raise FileError(f"Cannot remove {path}: {explain(error)}. Remove the file yourself.") from error
 
+    def discard(self) -> None:
+        """Remove the journal, unless a later run needs it to finish a change. Raises FileError."""
+        if self.writes and not self.may_have_changed_nodes():
+            self.close()
+
     def _write(self) -> None:
         if self.writes:
-            write_json(self.directory / JOURNAL_FILE, self.data)
+            write_json(self.directory / JOURNAL_FILE, self.dump())
 
 
 def check_lock(lock: dict[str, Any] | None) -> None:

@@ -4,7 +4,8 @@
 """Read the journals of all releases.
 
 Format 1 exists in two layouts: the first had fewer facts and other names. The content shows the difference. Format 2
-of the journal adds the progress of the run, and the nodes that a recovery has stopped or restarted.
+of the journal adds the nodes that a recovery has stopped or restarted, and the progress of the run. No later run reads
+that progress, so its layout is not part of the format.
 """
 
 from __future__ import annotations

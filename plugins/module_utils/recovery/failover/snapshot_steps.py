@@ -1,11 +1,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The steps of a failover of Vault around the recovery: its snapshot, and the way back before the old site stops."""
+"""The steps of a failover of Vault around the restore: its snapshot, and the way back before the old site stops."""
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
+from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, cast
 
@@ -17,83 +19,179 @@ from ...base.paths import remove_file
 from ...node.export import LAST_SNAPSHOT
 from ...snapshot.manifest import Manifest, manifest_path
 from ...vault import auth
+from ..common.failure_steps import get_failure
 from ..engine.context import Context
 from ..engine.facts import NEW_NODES
 from ..engine.journal import INIT_FILE
-from ..restore import preflight_steps as prepare
-from ..restore.host_steps import list_problems
+from ..engine.operations import list_problems, make_timestamp, read_ca
+from ..engine.run import Operation
+from ..engine.settings import Settings, needs_age_key
+from ..restore import preflight_steps as restore_preflight
 from ..restore.observation import archive_keys
-from .operations import get_facts, get_plan, get_urls, require, save_facts
-from .preflight_steps import get_age_identity, needs_stores
+from ..restore.progress import RestoreRun
+from .cases import HandOver, RestoreStaged
+from .progress import (
+    get_leader_url,
+    get_plan,
+    get_progress,
+    get_snapshot_directory,
+    get_urls,
+    list_reachable_others,
+    list_target,
+    save_facts,
+)
+from .site_requests import on_host, require
 
 _SNAPSHOT_SECONDS = 600.0
 
 
+def _get_staged(context: Context) -> dict[str, Any]:
+    case = get_plan(context).case
+    return case.staged if isinstance(case, RestoreStaged) else {}
+
+
+def get_staged_age(context: Context) -> float | None:
+    """Return the age in seconds of the staged snapshot that the plan restores, if there is one."""
+    with suppress(ValueError, TypeError):
+        taken_at = datetime.fromisoformat(_get_staged(context).get("taken_at", ""))
+        return (datetime.now(timezone.utc) - taken_at).total_seconds()
+    return None
+
+
+def _list_better_stores(context: Context) -> list[dict[str, Any]]:
+    """Return the stores if they may have a better snapshot than the staged one, which is too old or missing."""
+    settings = context.settings
+    if not isinstance(get_plan(context).case, RestoreStaged) or not settings.store:
+        return []
+    age = get_staged_age(context)
+    is_recent = age is not None and age <= settings.rpo
+    return [] if is_recent else settings.stores
+
+
+def _get_age_identity(settings: Settings) -> str:
+    """Return the private key for an encrypted staged snapshot, or ""."""
+    identities = [settings.age_identity, settings.typed_age_identity]
+    identities += [store.get("age_identity") for store in settings.stores]
+    return next(filter(None, identities), "")
+
+
+def lacks_age_key(context: Context) -> bool:
+    """Return whether the snapshot may be encrypted, and no variable has a private key."""
+    if _get_age_identity(context.settings):
+        return False
+    return bool(_get_staged(context).get("encrypted")) or any(map(needs_age_key, _list_better_stores(context)))
+
+
 def choose(context: Context) -> None:
-    """Choose the snapshot: a trial snapshot of the old site, its last snapshot, or the staged copy."""
-    settings, found = context.settings, get_plan(context)
-    directory = context.directory / get_facts(context)["timestamp"]
-    options: dict[str, Any] = {"snapshot": str(directory), "store": {}, "other_stores": []}
-    if found["hands_over"]:
-        connection = context.connection(get_urls(context, [found["leader"]])[0], context.login_namespace)
-        with auth.session(connection, settings.login) as client:
-            options["snapshot"] = str(take_snapshot(client, directory / "trial.snap", _SNAPSHOT_SECONDS).path)
-    elif found["planned"]:
-        options["snapshot"] = str(directory / LAST_SNAPSHOT)
-    elif settings.snapshot != "latest":
-        options = {}
-    elif (encrypted := (found["staged"] or {}).get("encrypted")) or needs_stores(context):
-        store = {"type": "filesystem", "path": str(directory)}
-        store |= {"age_identity": get_age_identity(context)} if encrypted else {}
-        options = {"store": store, "other_stores": settings.stores if needs_stores(context) else []}
+    """Begin the restore that this failover contains: choose its snapshot, and say what it need not do."""
+    settings = _point_to_snapshot(context)
     try:
-        prepare.choose(replace(context, settings=replace(settings, **options)))
+        restore_preflight.choose(replace(context, settings=settings))
     except SnapshotError as error:
         raise SnapshotError(
             f"{error} To use another snapshot, set vault_recovery_snapshot to its name or path."
         ) from error
-    # The fence replaces the recovery's own search for the source cluster, which would wait for every lost host.
-    context.run["origin_urls"] = []
+    restore = context.journal.get(RestoreRun)
+    # The fence replaces the search for the source cluster, which would wait for every lost host.
+    restore.origin_urls = []
+    # The store may be lost with the old site.
+    restore.locks_store = False
+    # The plan of a restore announces the loss of writes.
+    restore.shows_plan = not get_plan(context).case.is_planned
 
 
-def plan_restore(context: Context) -> None:
-    """Run the preflight of the recovery. A planned change omits its plan, which would announce the loss of writes."""
-    quiet = replace(context.terminal, say=lambda _text: None)
-    prepare.plan(replace(context, terminal=quiet) if get_plan(context)["planned"] else context)
+def _point_to_snapshot(context: Context) -> Settings:
+    """Return settings with which a restore chooses the right snapshot. A handover first takes a trial snapshot."""
+    settings = context.settings
+    case = get_plan(context).case
+    directory = Path(get_snapshot_directory(context))
+    if isinstance(case, HandOver):
+        path = directory / LAST_SNAPSHOT if case.has_last_snapshot else _take_trial_snapshot(context, directory)
+        return replace(settings, snapshot=str(path), store={}, other_stores=[])
+    if settings.snapshot != "latest":
+        return settings
+    stores = _list_better_stores(context)
+    staged_copy = {"type": "filesystem", "path": str(directory)}
+    if _get_staged(context).get("encrypted"):
+        staged_copy["age_identity"] = _get_age_identity(settings)
+    elif not stores:
+        return replace(settings, snapshot=str(directory), store={}, other_stores=[])
+    return replace(settings, store=staged_copy, other_stores=stores)
+
+
+def _take_trial_snapshot(context: Context, directory: Path) -> Path:
+    connection = context.connection(get_leader_url(context), context.login_namespace)
+    with auth.session(connection, context.settings.login) as client:
+        return take_snapshot(client, directory / "trial.snap", _SNAPSHOT_SECONDS).path
+
+
+def find_old_leader(context: Context) -> None:
+    """Find out which host of the old site leads now. The preparation of the restore has taken a while."""
+    hosts = list_reachable_others(context)
+    urls = get_urls(context, hosts)
+    leader = context.client(urls[0]).for_listed_leader(urls, 30)
+    get_progress(context).leader = hosts[urls.index(leader.connection.url)]
+
+
+def request_block_clients(context: Context) -> list[Operation]:
+    """Ask the standby nodes of the old site to block the clients, because they forward writes to the leader."""
+    leader = get_progress(context).leader
+    return [on_host(context, host, ["block_clients"]) for host in list_reachable_others(context) if host != leader]
+
+
+def request_last_snapshot(context: Context) -> list[Operation]:
+    """Ask the leader to block the clients, and then to take a snapshot of itself."""
+    operation = on_host(
+        context,
+        get_progress(context).leader,
+        ["block_clients", "export_last"],
+        destination=get_snapshot_directory(context),
+        ca_certificates=read_ca(context),
+        tls_server_name=context.settings.tls_server_name,
+    )
+    return [operation]
 
 
 def note_last_snapshot(context: Context) -> None:
     """Verify the last snapshot, and let it replace the trial snapshot. From here on, the old site stops."""
     require("block the clients, and take the last snapshot")(context)
-    trial, path = context.state["chosen"], context.directory / get_facts(context)["timestamp"] / LAST_SNAPSHOT
+    trial = context.state["chosen"]
+    path = Path(get_snapshot_directory(context), LAST_SNAPSHOT)
     remove_file(manifest_path(path))
     last = describe_snapshot(path)
     if not last["verified"]:
         raise RecoveryError(f"Cannot use the last snapshot: {last['problem']}")
-    content = {
-        name: last.get(name) for name in ("taken_at", "index", "term", "size", "sha256", "key_counts", "passport")
-    }
+    # The trial snapshot's manifest describes the cluster. Only the facts about the file differ.
+    names = ("taken_at", "index", "term", "size", "sha256", "key_counts", "passport")
+    content = {name: last.get(name) for name in names}
     manifest = cast(Manifest, {**(trial.get("manifest") or {}), **content, "name": LAST_SNAPSHOT})
     write_json(manifest_path(path), manifest)
-    chosen = trial | last | {"name": LAST_SNAPSHOT, "manifest": manifest}
-    context.state["chosen"] = context.clean(chosen)
+    context.state["chosen"] = context.clean(trial | last | {"name": LAST_SNAPSHOT, "manifest": manifest})
     save_facts(context, {"stopping": True})
-    for file in (Path(trial["path"]), manifest_path(Path(trial["path"]))):
-        remove_file(file)
+    trial_path = Path(trial["path"])
+    remove_file(trial_path)
+    remove_file(manifest_path(trial_path))
+
+
+def request_roll_back(context: Context) -> list[Operation]:
+    """Ask to let the clients back into the old site, and to make the target site an empty standby again."""
+    timestamp = make_timestamp()
+    unblocks = [on_host(context, host, ["unblock_clients"]) for host in list_reachable_others(context)]
+    stops = [on_host(context, host, ["stop", "set_aside"], timestamp=timestamp) for host in list_target(context)]
+    return unblocks + stops
 
 
 def note_roll_back(context: Context) -> None:
     """Forget the attempt, or say that the clients are still blocked."""
-    failure = context.run["failure"]
+    failure = get_failure(context)
+    failure.was_rolled_back = True
     if problems := list_problems(context.answers):
-        failure["message"] += (
-            f" The rollback failed, too, so the clients may still be blocked: {context.hide(problems)}"
-        )
+        failure.message += f" The rollback failed, too, so the clients may still be blocked: {context.hide(problems)}"
         return
     if (context.directory / INIT_FILE).exists():
         archive_keys(context.directory / INIT_FILE)
-    failure["message"] += " The old site is still active and serves its clients. The other site is stopped again."
+    failure.message += " The old site is still active and serves its clients. The other site is stopped again."
     for host, path in context.state.get("outdated_data", {}).items():
-        failure["message"] += f" The outdated data of {host} is in {path}."
-    failure["needs_logs"] = False
+        failure.message += f" The outdated data of {host} is in {path}."
+    failure.needs_logs = False
     context.record("Roll back", {**NEW_NODES, "stopped": [], "failover": None})

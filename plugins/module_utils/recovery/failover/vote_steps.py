@@ -5,43 +5,59 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from ...base.errors import RecoveryError
 from ...vault import voters
 from ...vault.cluster import wait_for
+from ...vault.health import NodeHealth
+from ..common.join_steps import join_nodes, unseal_members
 from ..engine.context import Context
-from ..engine.facts import Failover, Operation
-from ..report.html_page import REDUNDANCY_STEP
-from ..restore import verify_steps as verify
-from . import operations as requests
-from .operations import get_facts, get_node_ids, get_plan, get_urls, require, save_facts
+from ..engine.facts import Failover
+from ..engine.operations import get_host, make_timestamp
+from ..engine.run import Operation
+from ..report.record import REDUNDANCY_STEP
+from .progress import get_facts, get_leader_url, get_node_ids, get_plan, get_progress, get_urls, list_target, save_facts
+from .site_requests import on_host, require
 
 
-def request_promotion(context: Context) -> list[Operation]:
-    """Ask the node with the most advanced copy to restart as the only voter.
-
-    Of three voters, two that are behind could elect each other. And with any peer, even a non-voter, the node waits
-    15 to 30 seconds before its first election. The other nodes serve reads until it leads.
-    """
-    reports, ids = context.run["site_reports"], get_node_ids(context)
-    hosts = [host for host in ids if reports[host]["peers"] and host not in get_plan(context)["to_reset"]]
-    urls = get_urls(context, hosts)
-    wait_for(context.pollers(urls), "reachable", context.settings.wait_timeout, 0.1)
-    _unseal(context, urls)
-    nodes = wait_for(context.pollers(urls), "unsealed", context.settings.wait_timeout, 0.1).nodes
-    voter_ids = [{peer["id"] for peer in reports[host]["peers"] if not peer["non_voter"]} for host in hosts]
-    if any(node.http_status == 200 for node in nodes) or any(names <= set(ids.values()) for names in voter_ids):
-        return []
-    if silent := [node.url for node in nodes if node.raft_committed_index is None]:
+def intend_promotion(context: Context) -> None:
+    """Choose the node with the most advanced copy, unless a node of the target site already leads or can."""
+    nodes = _unseal_copies(context)
+    has_leader = any(node.http_status == 200 for node in nodes.values())
+    if has_leader or not all(_follows_old_site(context, host) for host in nodes):
+        return
+    if silent := [node.url for node in nodes.values() if node.raft_committed_index is None]:
         raise RecoveryError(f"Cannot find the most advanced copy: {', '.join(silent)} reports no Raft index.")
-    indexes = {host: (node.raft_committed_index or 0, node.raft_applied_index or 0) for host, node in zip(hosts, nodes)}
-    best = get_facts(context).get("promoted") or max(hosts, key=indexes.__getitem__)
+    indexes = {host: node.raft_committed_index or 0 for host, node in nodes.items()}
     if "promoted" not in get_facts(context):
-        save_facts(context, {"promoted": best, "missing_entries": count_missing(get_facts(context), indexes[best][0])})
-    context.record("Choose the most advanced copy", node=best, indexes=[f"{host}={indexes[host][0]}" for host in hosts])
-    peers = [{**peer, "non_voter": False} for peer in reports[best]["peers"] if peer["id"] == ids[best]]
-    if not peers:
-        raise RecoveryError(f"Cannot promote {best}: its node ID '{ids[best]}' is not in its Raft configuration.")
-    return [requests.on(context, best, ["promote"], peers=peers)]
+        best = max(nodes, key=lambda host: (indexes[host], nodes[host].raft_applied_index or 0))
+        save_facts(context, {"promoted": best, "missing_entries": count_missing(get_facts(context), indexes[best])})
+    promoted = get_progress(context).to_promote = get_facts(context)["promoted"]
+    listed = [f"{host}={index}" for host, index in indexes.items()]
+    context.record("Choose the most advanced copy", node=promoted, indexes=listed)
+
+
+def _unseal_copies(context: Context) -> dict[str, NodeHealth]:
+    """Return the state of each node of the target site that has current data. Only an unsealed one has an index."""
+    reports = get_progress(context).reports
+    hosts = [host for host in list_target(context) if reports[host]["peers"] and host not in get_plan(context).to_reset]
+    urls = get_urls(context, hosts)
+    timeout = context.settings.wait_timeout
+    wait_for(context.pollers(urls), "reachable", timeout, 0.1)
+    unseal_members(context, urls)
+    nodes = wait_for(context.pollers(urls), "unsealed", timeout, 0.1).nodes
+    return dict(zip(hosts, nodes))
+
+
+def _get_peers(context: Context, host: str) -> list[dict[str, Any]]:
+    return list(get_progress(context).reports[host]["peers"])
+
+
+def _follows_old_site(context: Context, host: str) -> bool:
+    """Return whether the Raft configuration on this host has a voter outside of the target site."""
+    own_ids = get_node_ids(context).values()
+    return any(not peer["non_voter"] and peer["id"] not in own_ids for peer in _get_peers(context, host))
 
 
 def count_missing(facts: Failover, index: int) -> int | None:
@@ -52,43 +68,61 @@ def count_missing(facts: Failover, index: int) -> int | None:
     return 0 if facts.get("knows_last_write") else None
 
 
-def _unseal(context: Context, urls: list[str]) -> None:
-    for url in urls if context.plan["seal_type"] == "shamir" else ():
-        verify.unseal_node(context, url, None)
+def request_promotion(context: Context) -> list[Operation]:
+    """Ask the chosen node to restart as the only voter.
+
+    Of three voters, two that are behind could elect each other. And with any peer, even a non-voter, the node waits
+    15 to 30 seconds before its first election. The other nodes serve reads until it leads.
+    """
+    host = get_progress(context).to_promote
+    if not host:
+        return []
+    node_id = get_node_ids(context)[host]
+    peers = [{**peer, "non_voter": False} for peer in _get_peers(context, host) if peer["id"] == node_id]
+    if not peers:
+        raise RecoveryError(f"Cannot promote {host}: its node ID '{node_id}' is not in its Raft configuration.")
+    return [on_host(context, host, ["promote"], peers=peers)]
 
 
 def note_promotion(context: Context) -> None:
     """Wait for the new leader."""
     require("restart that node as the leader")(context)
-    timeout, urls = context.settings.wait_timeout, get_urls(context, [one["item"]["host"] for one in context.answers])
+    timeout = context.settings.wait_timeout
+    urls = get_urls(context, map(get_host, context.answers))
     if urls:
         wait_for(context.pollers(urls), "reachable", timeout, 0.05)
-        _unseal(context, urls)
+        unseal_members(context, urls)
         wait_for(context.pollers(urls), "serving", timeout, 0.05)
     leader = context.pollers(context.nodes)[0].for_listed_leader([*urls, *context.nodes], timeout)
-    get_plan(context)["leader"] = context.run["hosts"][leader.connection.url]
+    get_progress(context).leader = context.run.hosts[leader.connection.url]
     context.record("The new site accepts writes")
+
+
+def request_empty_followers(context: Context) -> list[Operation]:
+    """Ask the nodes that still follow the old site to set their copy aside, so that they can join the promoted node."""
+    ready = [get_progress(context).leader, *get_plan(context).to_reset]
+    hosts = [host for host in list_target(context) if host not in ready and _follows_old_site(context, host)]
+    timestamp = make_timestamp()
+    return [on_host(context, host, ["stop", "set_aside", "start"], timestamp=timestamp) for host in hosts]
 
 
 def join_target(context: Context) -> None:
     """Let the nodes of the target site join the leader, unseal them, and wait until they serve requests."""
-    context.run["nodes"] = list(dict.fromkeys([*get_urls(context, [get_plan(context)["leader"]]), *context.nodes]))
-    try:
-        verify.join_nodes(context)
-    finally:
-        del context.run["nodes"]
+    leader = get_leader_url(context)
+    followers = [url for url in context.nodes if url != leader]
+    join_nodes(context, [leader, *followers])
 
 
 def move_votes(context: Context) -> None:
     """Make the nodes of the target site the only voters, and one of them the leader."""
-    found, timeout = get_plan(context), context.settings.wait_timeout
-    urls = list(dict.fromkeys([*context.nodes, *get_urls(context, [found["leader"]])]))
-    others = [host.url for host in context.settings.production if host.name not in found["record"]["outdated"]]
+    timeout = context.settings.wait_timeout
+    outdated = get_progress(context).record["outdated"]
+    current = [host.url for host in context.settings.production if host.name not in outdated]
+    candidates = list(dict.fromkeys([*context.nodes, get_leader_url(context), *current]))
+    node_ids = list(get_node_ids(context).values())
     with context.session() as client:
-        poller = context.pollers(urls, client.token)[0]
-        state = voters.move_votes(
-            lambda: poller.for_listed_leader([*urls, *others], timeout), list(get_node_ids(context).values()), timeout
-        )
+        poller = context.pollers(candidates, client.token)[0]
+        state = voters.move_votes(lambda: poller.for_listed_leader(candidates, timeout), node_ids, timeout)
     count = len(state["voters"])
     problem = "" if count > 2 else f"the number of voters is {count}, and three are needed"
     context.record(REDUNDANCY_STEP, {"redundant": not problem}, voters=state["voters"], problem=problem)

@@ -17,7 +17,7 @@ from ...vault.generate_root import refusal_reason
 from ...vault.health import NodeState
 from ...vault.products import common_product, name_product
 from .nodes import Node
-from .plan import NOTHING, plan
+from .plan import NOTHING, Plan, plan
 
 
 def check_quorum(
@@ -28,8 +28,8 @@ def check_quorum(
     survivors_served: bool,
     verify_with_key_shares: bool,
     generate_root_enabled: bool,
-) -> dict[str, Any]:
-    """Return the fields of `preflight.Plan`, with ``product`` and ``key_threshold``.
+) -> Plan:
+    """Return the plan.
 
     The module vault_quorum_preflight documents the arguments. `reports` is its option ``nodes``.
 
@@ -53,8 +53,9 @@ def check_quorum(
     if recovery.problems:
         raise QuorumError(name_product(" ".join(recovery.problems), product))
     seals = [node.health["seal"] or {} for node in nodes if node.name in recovery.survivors]
-    threshold = max((seal.get("threshold") or 0 for seal in seals), default=0)
-    return {"product": product, "key_threshold": threshold, **recovery.to_dict()}
+    recovery.key_threshold = max((seal.get("threshold") or 0 for seal in seals), default=0)
+    recovery.product = product
+    return recovery
 
 
 def _make_node(report: Mapping[str, Any], health: NodeState) -> Node:

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Optional
 
+from ..engine.stored import Stored
 from .liveness import check_lost_nodes_are_down, check_single_cluster, describe_stopped_survivors, may_have_peers_json
 from .nodes import Node, find_node_id
 
@@ -23,7 +24,7 @@ FREE_SPACE_FACTOR = 1.1
 
 
 @dataclass
-class Plan:
+class Plan(Stored):
     """The plan of a quorum recovery.
 
     Attributes:
@@ -37,6 +38,7 @@ class Plan:
         peers: The content of peers.json.
         follow_ups: Follow-up tasks for the operator.
         seal_type: Seal type of the survivors. None if they use auto-unseal and Vault does not report the type.
+        product, key_threshold: The product of the nodes, and the number of key shares that the survivors need.
     """
 
     action: Optional[str] = None
@@ -48,6 +50,8 @@ class Plan:
     peers: list[dict[str, Any]] = field(default_factory=list)
     follow_ups: list[str] = field(default_factory=list)
     seal_type: Optional[str] = None
+    product: Optional[str] = None
+    key_threshold: int = 0
 
     def to_dict(self) -> dict[str, Any]:
         """Return the plan as a dictionary for a module result."""

@@ -17,7 +17,7 @@ from ...base.charts import Bar, duration
 from ...base.page import Page, svg_markup
 from ...base.times import format_time, to_unix_time
 from ...snapshot.manifest import Manifest
-from .record import RECOVERED, CanaryRead, RecoveryRecord, Step
+from .record import RECOVERED, REDUNDANCY_STEP, CanaryRead, RecoveryRecord, Step
 from .summary import (
     advise,
     describe_loss,
@@ -28,9 +28,6 @@ from .summary import (
     step_detail,
     verdict,
 )
-
-REDUNDANCY_STEP = "Tolerates the loss of a node"
-"""Name of the step that waits until the cluster tolerates the loss of a node."""
 
 MAX_ROWS = 200
 """Maximum number of table rows and of node columns. The JSON record is not truncated."""

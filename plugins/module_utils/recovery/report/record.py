@@ -17,6 +17,9 @@ from ..engine.facts import PostcheckResult
 
 RECORD_FORMAT = 1
 
+CANARY_STEP, REDUNDANCY_STEP = "Read the canaries on every node", "Tolerates the loss of a node"
+"""Names of the steps that the reports look for."""
+
 
 class RecordedSnapshot(TypedDict):
     """The snapshot of a recovery. Every field is None if no snapshot was chosen."""

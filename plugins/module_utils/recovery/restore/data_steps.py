@@ -20,12 +20,12 @@ from ...vault import generate_root, operator
 from ...vault.client import VaultClient
 from ...vault.cluster import read_cluster, wait_for
 from ..engine.context import Context
-from ..engine.facts import Restart
 from ..engine.journal import INIT_FILE, check_lock
 from ..report.summary import BEGIN_RESTORE
 from . import upload
 from .marker import create_marker
 from .plan import INITIALIZE, REPLACE
+from .progress import NeedsRestart, Restart, RestoreRun
 from .verified_upload import before_upload
 
 _UPLOAD_SECONDS, _RELOAD_SECONDS = 600.0, 300.0
@@ -33,7 +33,7 @@ _UPLOAD_SECONDS, _RELOAD_SECONDS = 600.0, 300.0
 
 def initialize(context: Context) -> None:
     """Create a cluster that can accept the snapshot. The restore invalidates its keys."""
-    first, file, shamir = context.client(context.nodes[0]), context.directory / INIT_FILE, _is_shamir(context)
+    first, file, shamir = context.client(context.nodes[0]), context.directory / INIT_FILE, context.run.is_shamir
     # If a later run finds keys in the directory, this entry shows that they belong to this recovery.
     context.record("Begin to initialize", {"initializing": True})
     if not operator.is_initialized(first):
@@ -41,7 +41,7 @@ def initialize(context: Context) -> None:
         shares = max(len(context.settings.shares), 1) if shamir else 1
         check_unused(file)
         _create_cluster(context, first, shares)
-    elif context.plan["action"] == INITIALIZE:
+    elif context.run.action == INITIALIZE:
         context.record("The first node was already initialized", {"initializing": False})
         raise RecoveryError(
             f"Cannot initialize {context.nodes[0]}: the node was empty during the preflight, but now belongs to an "
@@ -56,7 +56,7 @@ def initialize(context: Context) -> None:
         operator.unseal(first, keys["unseal_keys_b64"])
     # In a resumed run, any node that has joined may be the leader.
     members = [node.url for node in read_cluster(context.pollers(context.running)).nodes if node.initialized]
-    urls = context.nodes[:1] if shamir or context.plan["action"] == INITIALIZE else members or context.nodes[:1]
+    urls = context.nodes[:1] if shamir or context.run.action == INITIALIZE else members or context.nodes[:1]
     cluster = wait_for(context.pollers(urls, keys["root_token"]), "serving", context.settings.wait_timeout, 0.1)
     cluster_id = next((node.cluster_id for node in cluster.nodes if node.http_status == 200), None)
     if cluster.peers is None or not cluster_id:
@@ -96,7 +96,7 @@ def _create_cluster(context: Context, first: VaultClient, shares: int) -> None:
             context.save({"init_shares": None})
             raise
     # If ansible-playbook was killed meanwhile, the file may now have the keys of the next run.
-    check_lock(context.run["lock"])
+    check_lock(context.run.lock)
 
 
 def take_safety_snapshot(context: Context) -> None:
@@ -114,7 +114,7 @@ def take_safety_snapshot(context: Context) -> None:
                 f"cluster is {state.get('safety_snapshot', 'not taken yet')}."
             )
         snapshot = take_snapshot(context.client(_get_leader(context), token), context.directory, _UPLOAD_SECONDS)
-    context.run["safety_key_generation"] = snapshot.info.passport["key_generation"]
+    context.journal.get(RestoreRun).safety_key_generation = snapshot.info.passport["key_generation"]
     # If a previous run started a restore, the original data may exist only in the safety snapshot of that run.
     earlier = state.get("safety_snapshot") if state.get("restore") or state.get("keeps_safety_snapshot") else None
     context.record(
@@ -126,11 +126,12 @@ def take_safety_snapshot(context: Context) -> None:
 
 def restore(context: Context) -> None:
     """Send the snapshot to the leader, and wait until the running nodes have loaded it."""
-    state, run, plan, timeout = context.state, context.run, context.plan, context.settings.wait_timeout
+    state, timeout = context.state, context.settings.wait_timeout
+    progress = context.journal.get(RestoreRun)
     chosen = state["chosen"]
-    cluster_id = plan["cluster_id"] if plan["action"] == REPLACE else state["temporary_cluster_id"]
+    cluster_id = progress.plan.cluster_id if context.run.action == REPLACE else state["temporary_cluster_id"]
     # With a Shamir seal, the other nodes join when they are unsealed.
-    urls = [_get_leader(context)] if _is_shamir(context) else context.running
+    urls = [_get_leader(context)] if context.run.is_shamir else context.running
     with _token(context) as token:
         leader, nodes = context.client(_get_leader(context), token), [context.client(url) for url in urls]
         peers = upload.gather_peers(leader, nodes, cluster_id, timeout)
@@ -138,22 +139,22 @@ def restore(context: Context) -> None:
             with before_upload():
                 upload.check_audit_stanzas([leader, *map(leader.for_node, urls)], Path(chosen["path"]))
         create_marker([leader.for_node(url) for url in urls], context.directory, time.time())
-        if plan["action"] == REPLACE and not context.settings.target_token:
+        if context.run.action == REPLACE and not context.settings.target_token:
             lookup = leader.request("GET", "auth/token/lookup-self").get("data") or {}
-            run["root_accessor"] = context.clean(str(lookup.get("accessor") or ""))
-        generation = run.get("safety_key_generation")
+            progress.root_accessor = context.clean(str(lookup.get("accessor") or ""))
+        generation = progress.safety_key_generation
         context.record(
             BEGIN_RESTORE,
             {
                 "restore": "begun",
                 "snapshot": chosen,
-                "replaced_cluster_id": plan["cluster_id"],
+                "replaced_cluster_id": progress.plan.cluster_id,
                 "restored_cluster_id": None,
                 "restore_keeps_keys": generation is not None and generation == get_passport(chosen)["key_generation"],
                 "one_node": bool(state.get("stopped")),
                 "restarted": False,
             },
-            **({"forced": True} if _is_shamir(context) else {}),
+            **({"forced": True} if context.run.is_shamir else {}),
         )
         context.say(["Restoring the snapshot. The leader may need minutes to load it. Do not interrupt the playbook."])
         try:
@@ -170,7 +171,7 @@ def restore(context: Context) -> None:
             **{"peers": peers, **result.seconds, "nodes": waited, "leader": result.leader, "forced": forced},
         )
     if problem is not None and problem.cause is Code.MISSED_KEYS:
-        run["repair"] = Restart.MISSED_KEYS.name
+        progress.fault = NeedsRestart(Restart.MISSED_KEYS.name)
 
 
 def _upload(
@@ -186,13 +187,13 @@ def _upload(
         reload_timeout=_RELOAD_SECONDS,
         cluster_id=cluster_id,
         nodes=nodes,
-        check=partial(check_lock, context.run["lock"]),
+        check=partial(check_lock, context.run.lock),
         sha256=chosen["sha256"],
     )
-    if _is_shamir(context):
+    if context.run.is_shamir:
         return send(force=True), True
     # These seals have only their configured keys. A forced restore would leave the node sealed for ever.
-    if context.plan["seal_type"] in ("static", "transit"):
+    if context.run.seal_type in ("static", "transit"):
         return send(force=False), False
     reason = f"the token has no permission for {SNAPSHOT_API}"
     try:
@@ -221,7 +222,7 @@ def _may_restore_unforced(leader: VaultClient) -> bool:
 def _token(context: Context) -> AbstractContextManager[str]:
     """Return a token for the cluster whose data is replaced."""
     settings = context.settings
-    if context.plan["action"] != REPLACE:
+    if context.run.action != REPLACE:
         context.tokens.append(read_json(context.directory / INIT_FILE)["root_token"])
         return nullcontext(context.tokens[-1])
     if settings.target_token:
@@ -231,8 +232,4 @@ def _token(context: Context) -> AbstractContextManager[str]:
 
 def _get_leader(context: Context) -> str:
     # The address that a node reports for its leader may belong to another cluster.
-    return context.plan["leader"] or context.nodes[0]
-
-
-def _is_shamir(context: Context) -> bool:
-    return context.plan["seal_type"] == "shamir"
+    return context.journal.get(RestoreRun).plan.leader or context.nodes[0]

@@ -10,7 +10,7 @@ import re
 from contextlib import ExitStack, suppress
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 from ...backup.fetch import FetchResult, fetch, find
 from ...base.errors import ConfigError, CustodesError, FileError, RecoveryError
@@ -26,16 +26,18 @@ from ...stores.options import STORES_SPEC
 from ...vault.addresses import spelled_as
 from ...vault.cluster import read_cluster
 from ...vault.products import common_product
-from ..engine import cluster_lock
-from ..engine import pod_locks as pods
+from ..common import lock_steps
 from ..engine.context import Context
-from ..engine.facts import Operation, RunPlan
-from .decide import stopped_nodes
-from .host_steps import needs_restart, on_hosts, read_ca, refuse_without_restart
+from ..engine.operations import get_host, on_nodes, read_ca
+from ..engine.pod_locks import check_pods
+from ..engine.run import Operation
+from .host_steps import refuse_without_restart
 from .identity import identify
+from .nodes import needs_restart, stopped_nodes
 from .observation import plan_recovery
 from .origin import check_origin
 from .plan import NOTHING, REPLACE, VERIFY
+from .progress import RestorePlan, RestoreRun
 from .requirements import find_missing_stanzas
 from .risks import assess, summarize
 
@@ -52,14 +54,7 @@ def choose(context: Context) -> None:
         context.warn(warning)
     chosen = context.clean(found.to_dict())
     manifest = chosen.get("manifest") or Manifest()
-    # The manifest is untrusted, so only the scheme, the host and the port of its address are used.
-    source = re.match(
-        r"(?i)(https?://)(?:[^/]*@)?((?:\[[0-9a-f:.]+\]|[\w.-]+)(?::[0-9]+)?)", manifest.get("node") or ""
-    )
-    urls = [*(["".join(source.groups())] if source else []), *(host.url for host in settings.production)]
-    is_listed = (manifest.get("node") or "").rstrip("/") in context.nodes
-    urls = spelled_as(filter(None, urls[1:] if source and is_listed else urls), context.nodes)
-    context.run["origin_urls"] = [url for url in dict.fromkeys(urls) if url not in context.nodes]
+    context.journal.get(RestoreRun).origin_urls = _list_origin_urls(context, manifest.get("node") or "")
     context.record(
         "Choose the snapshot",
         {"chosen": chosen, "dynamic_canaries": settings.dynamic_canaries, "product": _read_product(context)},
@@ -69,8 +64,19 @@ def choose(context: Context) -> None:
     )
 
 
+def _list_origin_urls(context: Context, manifest_node: str) -> list[str]:
+    """Return the addresses of the manifest and of the inventory, without the nodes that are recovered."""
+    urls = [host.url for host in context.settings.production if host.url]
+    # The manifest is untrusted, so only the scheme, the host and the port of its address are used.
+    source = re.match(r"(?i)(https?://)(?:[^/]*@)?((?:\[[0-9a-f:.]+\]|[\w.-]+)(?::[0-9]+)?)", manifest_node)
+    if source and manifest_node.rstrip("/") not in context.nodes:
+        urls.insert(0, "".join(source.groups()))
+    urls = spelled_as(urls, context.nodes)
+    return [url for url in dict.fromkeys(urls) if url not in context.nodes]
+
+
 def _fetch(context: Context) -> FetchResult:
-    settings, check_mode = context.settings, context.run["check_mode"]
+    settings, check_mode = context.settings, context.run.check_mode
     if empty := empty_options(STORES_SPEC, {"stores": settings.stores}):
         raise ConfigError(f"{empty} The first store is vault_recovery_store.")
     # The store determines the file names. In their own directory, they cannot replace a safety snapshot or a record.
@@ -103,39 +109,50 @@ def _read_product(context: Context) -> str | None:
 
 def lock(context: Context) -> None:
     """Fail if another controller is recovering this cluster. Lock the pods and the store."""
-    settings, run = context.settings, context.run
-    writes = not run["check_mode"]
-    if run["kubernetes"]:
-        run["locks"] = pods.lock_pods(context.statefulset, run["holder"], settings.force_unlock, writes=writes)
-    result = cluster_lock.lock_cluster(
-        run["holder"], context.nodes, run["locks"], settings.store, settings.force_unlock, writes=writes
-    )
-    run["store_locked"] = result["store"]
-    for warning in result.get("warnings", ()):
-        context.warn(warning)
-        context.record("The lock is incomplete", warning=context.hide(warning))
+    locks_store = context.journal.get(RestoreRun).locks_store
+    lock_steps.lock(context, context.settings.store if locks_store else {})
 
 
 def plan(context: Context) -> None:
     """Check every node, and show the plan."""
-    settings, run, state = context.settings, context.run, context.state
-    context.save({"stopped": stopped_nodes(state, context.observe())})
+    run = context.run
+    progress = context.journal.get(RestoreRun)
+    context.save({"stopped": stopped_nodes(context.state, context.observe())})
     _check_transit(context)
     _identify(context)
-    reports = [{"item": host, **report} for host, report in run["reports"].items()]
-    directories = {url for url, host in run["hosts"].items() if run["reports"][host]["data_directory"]}
-    result = plan_recovery(
+    result = context.clean(_make_plan(context))
+    run.action = result["action"]
+    run.seal_type = result["seal_type"]
+    run.key_threshold = result["key_threshold"]
+    progress.plan = RestorePlan(result["cluster_id"], result["leader"], result["standby_reads"], result["set_aside"])
+    if progress.shows_plan:
+        context.say(result["summary"])
+    if run.action not in (VERIFY, NOTHING):
+        _check_restart(context)
+    context.record(
+        "Preflight",
+        {"checks": result["checks"], "product": result["product"], "server_versions": result["versions"]},
+        action=run.action,
+    )
+
+
+def _make_plan(context: Context) -> dict[str, Any]:
+    settings, run, state = context.settings, context.run, context.state
+    progress = context.journal.get(RestoreRun)
+    reports = [{"item": host, **report} for host, report in progress.reports.items()]
+    responses = _ask_origin(context, reports)
+    free_bytes = {lock["item"]: lock["free_bytes"] for lock in run.locks if lock.get("free_bytes", -1) >= 0}
+    with_directory = {url for url, host in run.hosts.items() if progress.reports[host]["data_directory"]}
+    return plan_recovery(
         [context.client(url) for url in context.running],
         context.directory,
         context.journal,
         state["chosen"],
         settings.confirm,
-        {one["item"]: one["free_bytes"] for one in run["locks"] if one.get("free_bytes", -1) >= 0},
+        free_bytes,
         settle_timeout=30.0,
-        writes=not run["check_mode"],
-        origin=check_origin(
-            _ask_origin(context, reports), run["origin_urls"], _get_origin_id(context), settings.origin_isolated
-        ),
+        writes=not run.check_mode,
+        origin=check_origin(responses, progress.origin_urls, _get_origin_id(context), settings.origin_isolated),
         login_options=settings.login,
         login_method=settings.auth.get("auth_method") or "token",
         verify_with_key_shares=not settings.login,
@@ -143,38 +160,34 @@ def plan(context: Context) -> None:
         generate_root_enabled=settings.generate_root_enabled,
         allow_other_product=settings.allow_other_product,
         stopped=state["stopped"],
-        controls=run["controls"],
-        movable=directories if run["controls"] else set(),
+        controls=progress.controls,
+        movable=with_directory if progress.controls else set(),
     )
-    result = context.clean(result)
-    run["plan"] = cast("RunPlan", {name: result[name] for name in RunPlan.__annotations__})
-    run["asks_key_shares"] = bool(result["key_threshold"]) and not settings.key_shares and not run["check_mode"]
-    context.say(result["summary"])
-    unstoppable = " ".join(f"{one['item']}: {one['stop_problem']}" for one in reports if one["stop_problem"])
-    restores = result["action"] not in (VERIFY, NOTHING)
-    if restores and unstoppable and len(reports) == len(context.nodes) and needs_restart(context):
-        raise refuse_without_restart(unstoppable)
-    context.record(
-        "Preflight",
-        {"checks": result["checks"], "product": result["product"], "server_versions": result["versions"]},
-        action=result["action"],
-    )
+
+
+def _check_restart(context: Context) -> None:
+    """Fail if the plan needs a restart, and the stop command of an inventory host cannot work."""
+    reports = context.journal.get(RestoreRun).reports
+    problems = [f"{host}: {report['stop_problem']}" for host, report in reports.items() if report["stop_problem"]]
+    are_all_hosts = len(reports) == len(context.nodes)
+    if problems and are_all_hosts and needs_restart(context.journal):
+        raise refuse_without_restart(" ".join(problems))
 
 
 def _get_origin_id(context: Context) -> str | None:
-    return (context.state["chosen"].get("manifest") or Manifest()).get("cluster_id")
+    return _get_manifest(context).get("cluster_id")
 
 
 def _ask_origin(context: Context, reports: list[dict[str, Any]]) -> list[dict[str, Any]]:
     """Return the responses that the hosts got. They may reach the source cluster even if the controller does not."""
     if answered := [report for report in reports if report.get("origin_responses") is not None]:
         return [{**one, "from": report["item"]} for report in answered for one in report["origin_responses"]]
-    responses = query_nodes(context.run["origin_urls"], read_ca(context), _QUERY_SECONDS)
+    responses = query_nodes(context.journal.get(RestoreRun).origin_urls, read_ca(context), _QUERY_SECONDS)
     return [{**response, "from": "the controller"} for response in responses]
 
 
 def _check_transit(context: Context) -> None:
-    url, names = context.settings.transit_url, context.run["hosts"].values()
+    url, names = context.settings.transit_url, context.run.hosts.values()
     if url is None:
         url = next((host.transit_url for host in context.settings.hosts if host.name in names and host.transit_url), "")
     # Only an unsealed node reports its cluster ID.
@@ -192,7 +205,7 @@ def _identify(context: Context) -> None:
     state, settings = context.state, context.settings
     is_same = (state.get("snapshot") or ChosenSnapshot()).get("sha256") == state["chosen"].get("sha256")
     is_unknown = not _get_origin_id(context) and not state.get("restored_cluster_id")
-    can_log_in = (settings.login or settings.shares) and not context.run["check_mode"]
+    can_log_in = (settings.login or settings.shares) and not context.run.check_mode
     if state.get("restore") and is_same and is_unknown and can_log_in:
         # If this fails, the cluster stays unknown, and the plan refuses it.
         with suppress(CustodesError), ExitStack() as stack:
@@ -203,16 +216,16 @@ def _identify(context: Context) -> None:
 
 def request_origin(context: Context) -> list[Operation]:
     """Ask the hosts to query the source cluster again."""
-    urls, ca_certificates = context.run["origin_urls"], read_ca(context)
-    return on_hosts(context, context.run["hosts"], "query", urls=urls, ca_certificates=ca_certificates)
+    urls, ca_certificates = context.journal.get(RestoreRun).origin_urls, read_ca(context)
+    return on_nodes(context, context.run.hosts, "query", urls=urls, ca_certificates=ca_certificates)
 
 
 def note_origin(context: Context) -> None:
     """Fail if the source cluster responds again. A cluster that is restored from its own snapshot may respond."""
     origin_id = _get_origin_id(context)
-    if context.settings.origin_isolated or origin_id in (None, "", context.plan["cluster_id"]):
+    if context.settings.origin_isolated or origin_id in (None, "", context.journal.get(RestoreRun).plan.cluster_id):
         return
-    reports = [{"item": one["item"]["host"], "origin_responses": one.get("responses")} for one in context.answers]
+    reports = [{"item": get_host(one), "origin_responses": one.get("responses")} for one in context.answers]
     if live := sorted({one["url"] for one in _ask_origin(context, reports) if one["cluster_id"] == origin_id}):
         raise RecoveryError(
             f"Cannot restore: the source cluster, which the snapshot was taken from, responds again at "
@@ -223,43 +236,57 @@ def note_origin(context: Context) -> None:
 
 def check_risks(context: Context) -> None:
     """Fail if the key shares are too few, or if the snapshot has a risk that the operator has not accepted."""
-    settings, run, chosen = context.settings, context.run, context.state["chosen"]
-    if context.plan["key_threshold"]:
-        settings.check_shares()
-    if context.plan["action"] == REPLACE and not settings.target_token:
-        settings.check_shares(of_target=True)
-    # With too few key shares, the temporary cluster would get a lower threshold, and keep it until a restart.
-    if (count := len(settings.shares)) < context.plan["key_threshold"] and (count or not run["check_mode"]):
-        raise RecoveryError(
-            f"Cannot recover with {count} distinct key share{'s' * (count != 1)}: the snapshot needs at least "
-            f"{context.plan['key_threshold']}. Run the playbook again and enter enough key shares, or set "
-            "vault_recovery_key_shares."
-            + (
-                ""
-                if context.plan["seal_type"] == "shamir"
-                else " If you set vault_recovery_auth, you need no key shares."
-            )
-        )
-    if run["kubernetes"]:
-        checks = pods.check_pods(context.statefulset, known_dependencies(chosen.get("manifest") or Manifest()))
-    else:
-        # The run that stopped a node has checked it.
-        reports = {
-            run["hosts"][url]: run["reports"][run["hosts"][url]] for url in context.running if url in run["hosts"]
-        }
-        checks = [{"item": host, **(one["server"] or {"msg": one["error"]})} for host, one in reports.items()]
-    missing = find_missing_stanzas(checks, (chosen.get("manifest") or Manifest()).get("audit_stanzas"))
-    if missing and not settings.allow_audit_removal and context.plan["action"] != VERIFY:
-        raise RecoveryError(
-            f"Cannot restore: the nodes have different audit stanzas. {' '.join(missing)} As the leader, OpenBao "
-            "removes any audit device that has no stanza. Copy the source cluster's audit stanzas to every node, and "
-            "restart OpenBao. To restore anyway, set vault_recovery_allow_audit_removal to true."
-        )
+    settings = context.settings
+    _count_key_shares(context)
+    checks = _list_node_checks(context)
+    is_restored = context.run.action == VERIFY
+    if not is_restored and not settings.allow_audit_removal:
+        _check_audit_stanzas(context, checks)
     clients = [context.client(url) for url in context.running]
-    risks = assess(chosen, clients, checks, settings.shares, restored=context.plan["action"] == VERIFY)
+    risks = assess(context.state["chosen"], clients, checks, settings.shares, restored=is_restored)
     summary = context.clean(summarize(risks, settings.accepted_risks))
     context.say(summary["notes"])
     if summary["problem"]:
         raise RecoveryError(summary["problem"])
     remaining = context.clean([risk.message for risk in risks if risk.remains])
     context.save({"risks": summary["risks"], "node_problems": remaining})
+
+
+def _count_key_shares(context: Context) -> None:
+    settings, run = context.settings, context.run
+    if run.key_threshold:
+        settings.check_shares()
+    if run.action == REPLACE and not settings.target_token:
+        settings.check_shares(of_target=True)
+    count = len(settings.shares)
+    was_not_asked = run.check_mode and not count
+    # With too few key shares, the temporary cluster would get a lower threshold, and keep it until a restart.
+    if count < run.key_threshold and not was_not_asked:
+        alternative = "" if run.is_shamir else " If you set vault_recovery_auth, you need no key shares."
+        raise RecoveryError(
+            f"Cannot recover with {count} distinct key share{'s' * (count != 1)}: the snapshot needs at least "
+            f"{run.key_threshold}. Run the playbook again and enter enough key shares, or set "
+            f"vault_recovery_key_shares.{alternative}"
+        )
+
+
+def _get_manifest(context: Context) -> Manifest:
+    return context.state["chosen"].get("manifest") or Manifest()
+
+
+def _list_node_checks(context: Context) -> list[dict[str, Any]]:
+    """Return what each running node has of the snapshot's dependencies. The run that stopped a node has checked it."""
+    if context.run.kubernetes:
+        return check_pods(context.statefulset, known_dependencies(_get_manifest(context)))
+    reports = context.journal.get(RestoreRun).reports
+    hosts = [context.run.hosts[url] for url in context.running if url in context.run.hosts]
+    return [{"item": host, **(reports[host]["server"] or {"msg": reports[host]["error"]})} for host in hosts]
+
+
+def _check_audit_stanzas(context: Context, checks: list[dict[str, Any]]) -> None:
+    if missing := find_missing_stanzas(checks, _get_manifest(context).get("audit_stanzas")):
+        raise RecoveryError(
+            f"Cannot restore: the nodes have different audit stanzas. {' '.join(missing)} As the leader, OpenBao "
+            "removes any audit device that has no stanza. Copy the source cluster's audit stanzas to every node, and "
+            "restart OpenBao. To restore anyway, set vault_recovery_allow_audit_removal to true."
+        )

@@ -1,0 +1,102 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a step and a procedure consist of. Each procedure has its own enumeration of steps."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import dataclass
+from enum import Enum
+from typing import NamedTuple, TypeVar
+
+from ...base.errors import CustodesError
+from .context import Context
+from .run import Failure, Operation
+from .settings import Settings
+
+
+class OnHosts(NamedTuple):
+    """The part of a step that the playbook performs on hosts.
+
+    Attributes:
+        ask: returns the operations, and changes nothing. Without any, the step goes on at once.
+        intend: runs before `ask`, and writes the intent of the operations to the journal.
+        task: the role's task file that performs the operations.
+    """
+
+    title: str
+    ask: Callable[[Context], list[Operation]]
+    intend: Callable[[Context], None] | None = None
+    task: str = "on_hosts"
+
+
+class Prompt(NamedTuple):
+    """A question to the operator. The role's task file has the code of the step as its name."""
+
+    get_answer: Callable[[Settings], str | None]
+
+
+@dataclass(frozen=True, eq=False)
+class Work:
+    """The definition of a step.
+
+    Attributes:
+        number: which of the seven steps of the playbook it belongs to, or 0 after a failure.
+        perform: runs on the controller, after the playbook has met the need. `Context.answers` has the results.
+    """
+
+    number: int
+    perform: Callable[[Context], None] | None = None
+    need: OnHosts | Prompt | None = None
+
+
+class BaseStep(Enum):
+    """A step of a procedure. Its value is a `Work`."""
+
+    def __init__(self, work: Work) -> None:
+        self.number = work.number
+        self.need = work.need
+
+    @property
+    def code(self) -> str:
+        """The name of the step in the journal and in a request."""
+        return self.name.lower()
+
+    def perform(self, context: Context) -> None:
+        """Do the work on the controller. Raises CustodesError and OSError."""
+        if self.value.perform:
+            self.value.perform(context)
+
+
+_Step = TypeVar("_Step", bound=BaseStep)
+
+
+def skip_passed(steps: Iterable[_Step], done: Collection[str]) -> Iterator[_Step]:
+    """Yield the steps that a run has not passed, for an enumeration that lists its steps in their order.
+
+    A run never goes back. It has passed a step that it did not need, even if it would need that step now.
+    """
+    for step in steps:
+        order = list(type(step))
+        remaining = order[order.index(step) :]
+        if not any(later.code in done for later in remaining):
+            yield step
+
+
+class Procedure(NamedTuple):
+    """A procedure, as the engine runs it.
+
+    Attributes:
+        steps: all steps that `decide` can return.
+        decide: returns the next step, or None if the run is complete. It changes nothing.
+        explain: describes the error of a step.
+    """
+
+    steps: tuple[BaseStep, ...]
+    decide: Callable[[Context], BaseStep | None]
+    explain: Callable[[Context, BaseStep, CustodesError], Failure]
+
+    def find(self, code: str) -> BaseStep:
+        """Return the step with this code."""
+        return next(step for step in self.steps if step.code == code)

@@ -1,0 +1,82 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The progress of one run of a restore."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import Enum
+from typing import Any
+
+from ..engine.stored import Stored
+
+
+class Restart(Enum):
+    """Why the nodes must restart. The value appears in the record."""
+
+    ONE_NODE = "the other nodes join the restored node"
+    """Without the restart, the node keeps the temporary cluster's Raft keys, and rejects nodes that join."""
+    LATE_JOINER = "a node that was left out joins later"
+    MISSED_KEYS = "a node missed the key change"
+    STALE_NODE = "a node serves outdated data"
+    STANDBY_READS = "standby nodes still serve the old data"
+    TEMPORARY_NAME = "a node still reports the name of the temporary cluster"
+
+
+@dataclass
+class NeedsRestart(Stored):
+    """A restart of all nodes repairs a node. `reason` is the name of a `Restart`."""
+
+    reason: str
+
+
+@dataclass
+class HungNodes(Stored):
+    """Joining nodes have not answered their last key share. Only their logs show why. `errors` is by address."""
+
+    errors: dict[str, str]
+
+
+@dataclass
+class LockedOutNodes(Stored):
+    """These nodes have never received the restored data, and can join only as empty nodes."""
+
+    urls: list[str]
+
+
+@dataclass
+class RestorePlan(Stored):
+    """The fields of `plan.Plan` that later steps need, and that `Run` lacks."""
+
+    cluster_id: str | None = None
+    leader: str | None = None
+    standby_reads: bool = False
+    set_aside: list[str] = field(default_factory=list)
+
+
+@dataclass
+class RestoreRun(Stored):
+    """What the steps of this run have found out.
+
+    Attributes:
+        origin_urls: addresses at which the source cluster may still run.
+        locks_store, shows_plan: a failover turns these parts of the preflight off.
+        reports: answers to the operation ``inspect``, by host.
+        controls: whether the playbook can stop and start every node on its own.
+        is_half_initialized: the log of the first node shows that its initialization was interrupted.
+        safety_key_generation: identifies the keys of the cluster that is replaced.
+        root_accessor: accessor of the generated root token that has sent the snapshot to that cluster.
+        fault: what is wrong with a node after the restore, until a step has repaired it.
+    """
+
+    origin_urls: list[str] = field(default_factory=list)
+    locks_store: bool = True
+    shows_plan: bool = True
+    reports: dict[str, dict[str, Any]] = field(default_factory=dict)
+    controls: bool = False
+    is_half_initialized: bool = False
+    plan: RestorePlan = field(default_factory=RestorePlan)
+    safety_key_generation: str | None = None
+    root_accessor: str = ""
+    fault: NeedsRestart | HungNodes | LockedOutNodes | None = None

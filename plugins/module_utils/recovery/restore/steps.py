@@ -1,0 +1,88 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps of a restore, and the functions that do their work. decide.py says when each is needed."""
+
+from __future__ import annotations
+
+from ..common import canary_steps, end_steps, prompts, redundancy_steps
+from ..engine.step import BaseStep, OnHosts, Work
+from . import data_steps, host_steps, preflight_steps, verify_steps
+
+TITLES = {
+    1: "Choose the snapshot",
+    2: "Check the cluster and plan the recovery",
+    3: "Initialize a temporary cluster, or take a safety snapshot",
+    4: "Restore the snapshot",
+    5: "Unseal every node and wait until it serves requests",
+    6: "Read the canaries and wait until the cluster is fault-tolerant",
+    7: "Write the recovery record",
+}
+"""The seven steps that the playbook shows."""
+
+
+class Step(BaseStep):
+    """A step of a restore. No run goes back in this list."""
+
+    ASK_AGE_KEY = Work(1, need=prompts.AGE_KEY)
+    CHOOSE = Work(1, preflight_steps.choose)
+
+    INSPECT = Work(
+        2,
+        host_steps.note_inspection,
+        OnHosts("Lock and inspect the nodes", host_steps.request_inspection, host_steps.note_empty_nodes),
+    )
+    LOCK = Work(2, preflight_steps.lock)
+    START_DOWN = Work(2, host_steps.note_start, OnHosts("Start the nodes that are down", host_steps.request_start))
+    INSPECT_AGAIN = Work(
+        2,
+        host_steps.note_inspection,
+        OnHosts("Inspect the started nodes", host_steps.request_inspection, host_steps.note_empty_nodes),
+    )
+    SET_ASIDE_FIRST = Work(
+        2,
+        host_steps.note_set_aside,
+        OnHosts("Set the data of the interrupted initialization aside", host_steps.request_set_aside_first),
+    )
+    PLAN = Work(2, preflight_steps.plan)
+    ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)
+    QUERY_ORIGIN = Work(
+        2, preflight_steps.note_origin, OnHosts("Query the source cluster again", preflight_steps.request_origin)
+    )
+    CHECK_RISKS = Work(2, preflight_steps.check_risks)
+    SET_ASIDE = Work(
+        2, host_steps.note_set_aside, OnHosts("Set the data of the interrupted run aside", host_steps.request_set_aside)
+    )
+    DISCARD = Work(2, end_steps.discard)
+
+    STOP_OTHERS = Work(
+        3,
+        host_steps.note_stop,
+        OnHosts("Stop the other nodes, which are empty", host_steps.request_stop, host_steps.intend_stop),
+    )
+    INITIALIZE = Work(3, data_steps.initialize)
+    SAFETY_SNAPSHOT = Work(3, data_steps.take_safety_snapshot)
+
+    RESTORE = Work(4, data_steps.restore)
+
+    RESTART = Work(5, host_steps.note_restart, OnHosts("Restart the nodes", host_steps.request_restart))
+    JOIN = Work(5, verify_steps.join)
+
+    READ_JOIN_LOGS = Work(
+        6,
+        host_steps.note_join_logs,
+        OnHosts("Read the logs of the nodes that do not join", host_steps.request_join_logs),
+    )
+    READ_CANARIES = Work(6, verify_steps.read_canaries)
+    REPAIR = Work(
+        6, host_steps.note_restart, OnHosts("Restart the nodes to repair one of them", host_steps.request_restart)
+    )
+    JOIN_AGAIN = Work(6, verify_steps.join_again)
+    REJOIN = Work(6, host_steps.note_rejoin, OnHosts("Empty the nodes that cannot join", host_steps.request_rejoin))
+    JOIN_EMPTIED = Work(6, verify_steps.join_emptied)
+    READ_AGAIN = Work(6, verify_steps.read_again)
+    ISSUE_CREDENTIALS = Work(6, canary_steps.issue_credentials)
+    POSTCHECK = Work(6, canary_steps.postcheck)
+    WAIT_REDUNDANT = Work(6, redundancy_steps.wait_redundant)
+
+    FINISH = Work(7, end_steps.finish)
