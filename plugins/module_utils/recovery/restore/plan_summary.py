@@ -29,26 +29,16 @@ PERMISSIONS = (
 
 def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime, check_mode: bool = True) -> list[str]:
     """Return the plan as lines for the terminal. The permissions are listed only while there is time to add them."""
-    lines = list(_describe_snapshot(inputs.snapshot, now))
-    passport = get_passport(inputs.snapshot)
-    if passport["key_id"]:
-        lines.append(f"Seal: {passport['seal_type']}, key ID {passport['key_id']}")
-    elif passport["seal_type"]:
-        lines.append(f"Seal: {passport['seal_type']}")
-    if passport["leases"]:
-        lines.append(f"Leases: {', '.join(f'{count} at {path}' for path, count in passport['leases'].items())}")
-    if stanzas := (inputs.snapshot.get("manifest") or {}).get("audit_stanzas"):
-        lines.append(f"Audit devices: every node needs the source cluster's stanzas {', '.join(stanzas)}")
-    lines += [f"Node {node['url']}: {node['state']}, {_describe_server(node)}" for node in inputs.nodes]
-    lines += [f"Node {url}: empty, stopped by this recovery" for url in inputs.stopped]
-    if inputs.verify_with_key_shares:
-        lines.append("Login: a root token generated from the key shares. The playbook revokes it at the end.")
-    else:
-        lines += [f"Login: {inputs.login_method}", *(PERMISSIONS if check_mode else ())]
-    lines += [
-        f"Not checked: {check['name']} ({check['detail']})" for check in plan.checks if check["result"] == NOT_CHECKED
+    return [
+        *_describe_snapshot(inputs.snapshot, now),
+        *_describe_upload(inputs.snapshot),
+        *_describe_skipped_snapshots(inputs.snapshot),
+        *_describe_source(inputs.snapshot),
+        *_describe_nodes(inputs),
+        *_describe_login(inputs, check_mode),
+        *_describe_skipped_checks(plan),
+        *_describe_steps(plan),
     ]
-    return [*lines, "Plan:", *(f"  {number}. {step}" for number, step in enumerate(plan.steps, 1))]
 
 
 def describe_recovered(record: RecoveryRecord, now: datetime) -> list[str]:
@@ -62,7 +52,8 @@ def describe_recovered(record: RecoveryRecord, now: datetime) -> list[str]:
 
 
 def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]:
-    cluster = (snapshot.get("manifest") or {}).get("cluster_name") or "unknown"
+    manifest = snapshot.get("manifest") or {}
+    cluster = manifest.get("cluster_name") or "unknown"
     location = f"{snapshot['store']}/{snapshot['name']}" if snapshot.get("store") else snapshot.get("path")
     yield f"Snapshot: {location} (cluster {cluster})"
     if taken_at := snapshot.get("taken_at"):
@@ -74,15 +65,65 @@ def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]
     if snapshot.get("verified") is False:
         yield "Check mode does not download the snapshot. If it is damaged, the recovery uses an older one."
         yield "Check mode takes the snapshot's details from the manifest. A real recovery reads them from the snapshot."
-    megabytes = (snapshot.get("size") or (snapshot.get("manifest") or {}).get("size") or 0) / 1e6
+
+
+def _describe_upload(snapshot: ChosenSnapshot) -> Iterator[str]:
+    manifest = snapshot.get("manifest") or {}
+    size = snapshot.get("size") or manifest.get("size") or 0
+    megabytes = size / 1e6
     if megabytes > READ_TIMEOUT:
         yield (
             f"Upload: {megabytes:.0f} MB. With Vault's default http_read_timeout of {READ_TIMEOUT} s, the controller "
             f"needs {megabytes / READ_TIMEOUT:.0f} MB/s to the leader. On a slower link, increase that timeout first."
         )
+
+
+def _describe_skipped_snapshots(snapshot: ChosenSnapshot) -> Iterator[str]:
     for rejection in snapshot.get("rejected") or []:
         yield f"Skipped snapshot {rejection['name']}: {rejection['problem']}"
     yield from snapshot.get("ignored") or []
+
+
+def _describe_source(snapshot: ChosenSnapshot) -> Iterator[str]:
+    passport = get_passport(snapshot)
+    if passport["key_id"]:
+        yield f"Seal: {passport['seal_type']}, key ID {passport['key_id']}"
+    elif passport["seal_type"]:
+        yield f"Seal: {passport['seal_type']}"
+    leases = [f"{count} at {path}" for path, count in passport["leases"].items()]
+    if leases:
+        yield f"Leases: {', '.join(leases)}"
+    manifest = snapshot.get("manifest") or {}
+    if stanzas := manifest.get("audit_stanzas"):
+        yield f"Audit devices: every node needs the source cluster's stanzas {', '.join(stanzas)}"
+
+
+def _describe_nodes(inputs: PlanInputs) -> Iterator[str]:
+    for node in inputs.nodes:
+        yield f"Node {node['url']}: {node['state']}, {_describe_server(node)}"
+    for url in inputs.stopped:
+        yield f"Node {url}: empty, stopped by this recovery"
+
+
+def _describe_login(inputs: PlanInputs, check_mode: bool) -> Iterator[str]:
+    if inputs.verify_with_key_shares:
+        yield "Login: a root token generated from the key shares. The playbook revokes it at the end."
+        return
+    yield f"Login: {inputs.login_method}"
+    if check_mode:
+        yield from PERMISSIONS
+
+
+def _describe_skipped_checks(plan: Plan) -> Iterator[str]:
+    for check in plan.checks:
+        if check["result"] == NOT_CHECKED:
+            yield f"Not checked: {check['name']} ({check['detail']})"
+
+
+def _describe_steps(plan: Plan) -> Iterator[str]:
+    yield "Plan:"
+    for number, step in enumerate(plan.steps, 1):
+        yield f"  {number}. {step}"
 
 
 def _describe_server(node: NodeState) -> str:
