@@ -194,5 +194,5 @@
     - name: Show what the rebuild has not done
       ansible.builtin.debug:
         msg:
-          - THE NEW HOSTS HAVE NO BACKUP. Run deploy_vault_snapshots, and deploy the monitoring and the log pipeline again.
+          - THE NEW HOSTS HAVE NO BACKUP. Run protect_vault, and deploy the monitoring and the log pipeline again.
           - "The decrypted files are in {{ __rebuild_saved.path | dirname }}/configuration-*. Delete them after the incident."
