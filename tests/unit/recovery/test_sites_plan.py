@@ -236,7 +236,7 @@ def test_a_promotion_that_another_controller_finishes_is_not_called_planned():
 
     case = sites.plan().case
 
-    assert (type(case), case.has_leader, case.is_planned) == (Promote, True, False)
+    assert (type(case), case.is_promoted, case.is_planned) == (Promote, True, False)
 
 
 def walk(plan, fails_at="", **changes):

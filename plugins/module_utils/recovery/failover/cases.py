@@ -3,12 +3,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The four cases of a failover, and the choice between them. decide.py has the steps of each.
 
-=======================  ==============================  ==============================
-the standby site         the old site has a leader       the old site has none
-=======================  ==============================  ==============================
-follows (OpenBao)        `MoveVotes`: nothing is lost    `Promote`
-is stopped (Vault)       `HandOver`: nothing is lost     `RestoreStaged`
-=======================  ==============================  ==============================
+==================  ===========================  =========================================================
+the standby site    the old site has a leader    the old site has none
+==================  ===========================  =========================================================
+follows (OpenBao)   `MoveVotes` loses nothing    `Promote` loses the writes that had not reached the copy
+is stopped (Vault)  `HandOver` loses nothing     `RestoreStaged` loses the writes since the snapshot
+==================  ===========================  =========================================================
 
 If the target is the active site already, no failover is needed: see `AlreadyActive`.
 """
@@ -62,19 +62,19 @@ class Promote(Case):
     """The non-voter with the most advanced copy restarts as the leader, and the other nodes join it empty.
 
     Attributes:
-        has_leader: an interrupted run has fenced the old site and promoted that node.
+        is_promoted: an interrupted run has fenced the old site and promoted that node.
         old_indexes: the last Raft index of each old voter that reports one.
         knows_last_write: every acknowledged write is on one of these voters.
     """
 
-    has_leader: bool
+    is_promoted: bool
     old_indexes: dict[str, int]
     knows_last_write: bool
 
     @property
     def fences(self) -> bool:
         """See `Case`."""
-        return not self.has_leader
+        return not self.is_promoted
 
 
 @dataclass
@@ -143,7 +143,9 @@ def choose_case(sites: Sites) -> Case:
     if sites.follows:
         if has_leader and sites.record["complete"]:
             return MoveVotes()
+        # After the fence of an interrupted run, only the promoted node can be the leader.
         return Promote(has_leader, read_indexes(sites.old_voters), _knows_last_write(sites))
+    # An interrupted run that has begun to stop the old site keeps its case, whoever leads now.
     if sites.earlier.get("stopping"):
         return HandOver(has_last_snapshot=True)
     if has_leader and not sites.is_committed:
@@ -158,7 +160,7 @@ def takes_last_snapshot(case: Case) -> bool:
 
 def promotes_copy(case: Case) -> bool:
     """Return whether a node of the target has yet to restart as the leader."""
-    return isinstance(case, Promote) and not case.has_leader
+    return isinstance(case, Promote) and not case.is_promoted
 
 
 def _knows_last_write(sites: Sites) -> bool:

@@ -73,6 +73,7 @@ def _confirm(journal: Journal, settings: Settings) -> Iterator[Step]:
     prompts = []
     if not settings.failover_confirm:
         prompts.append(Step.ASK_CONFIRMATION)
+    # A restore asks for the key shares itself. It would count its preflight as passed if that step were already done.
     if lacks_key_shares(journal.run, settings) and not journal.get(SitePlan).case.restores:
         prompts.append(Step.ASK_KEY_SHARES)
     yield from prompts
@@ -85,7 +86,7 @@ def _confirm(journal: Journal, settings: Settings) -> Iterator[Step]:
 def _move_votes(journal: Journal) -> Iterator[Step]:
     """OpenBao, planned. The leader moves with the votes, so the canaries come after them."""
     yield Step.OPEN_TARGET
-    # No node of the cluster stops, only one that an earlier failover has left behind.
+    # This case fences no site. The step only stops the hosts that an earlier failover has left behind, if they run.
     yield Step.FENCE
     yield Step.JOIN_TARGET
     yield Step.MOVE_VOTES
@@ -96,7 +97,7 @@ def _move_votes(journal: Journal) -> Iterator[Step]:
 def _promote(journal: Journal, case: Promote) -> Iterator[Step]:
     """OpenBao, unplanned. The user's command may hang, so the votes come before it."""
     yield Step.FENCE
-    if not case.has_leader:
+    if not case.is_promoted:
         yield Step.PROMOTE_COPY
     yield Step.EMPTY_FOLLOWERS
     yield Step.JOIN_TARGET

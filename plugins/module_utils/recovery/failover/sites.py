@@ -4,6 +4,15 @@
 """Both sites, as the hosts and their nodes report them. These are facts: cases.py decides what to do about them.
 
 A failover and a failback are the same procedure. It makes one site, the target, the active one.
+
+A run may find the traces of an interrupted one. They appear in this order:
+
+1. The plan is confirmed: the journal has the facts, `Sites.earlier`. The next run may still choose another case.
+2. Only in a handover, the last snapshot is verified: the facts have ``stopping``.
+3. The fence: the hosts' record names the target as active, but is not ``complete``. Moving the votes has no fence.
+4. The record is ``complete``, which is `Sites.is_settled`.
+
+From 2 or 3 on, there is no way back, which is `Sites.is_committed`.
 """
 
 from __future__ import annotations
