@@ -131,7 +131,8 @@ class Estate:
                 self._write("sys/storage/raft/autopilot/configuration", {"server_stabilization_time": "1s"})
         self._write("sys/mounts/apps", {"type": "kv", "options": {"version": "2"}})
         self._write(SECRET, {"data": {"password": self.state["value"]}})
-        self._wait(first, "sys/storage/raft/autopilot/state", "failure_tolerance")
+        readiness = "failure_tolerance" if len(self.state["urls"]) > 2 else "healthy"
+        self._wait(first, "sys/storage/raft/autopilot/state", readiness)
         self._save()
 
     def list_state(self) -> Iterator[str]:
@@ -192,7 +193,7 @@ class Estate:
 
 def install(hosts: Hosts, lab: Lab, *, multiplier: int = 1) -> list[Host]:
     """Install the server on the nodes, and return them. The server's default for Raft's `multiplier` is 5."""
-    nodes, is_vault = [hosts.host(name) for name in NODES], server().product == "Vault"
+    nodes, is_vault = [host for host in hosts.hosts if host.name in NODES], server().product == "Vault"
     for number, node in enumerate(nodes, start=1):
         cert_file, key_file = lab.authority.issue(node.name, [node.name, node.address])
         # OpenBao can deadlock if the node that is initialized also tries to join (docs/reference/limitations.md).

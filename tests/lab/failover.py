@@ -7,21 +7,23 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shlex
 import shutil
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
 from .estate import SECRET
 from .operator_shell import create_home, type_command
-from .playbook import Finished, Playbook
+from .pki import write_private
+from .playbook import Finished, Playbook, ansible_playbook
 from .processes import LabError, wait_for
-from .site_network import NAMES
-from .sites import KIT_PASSWORD, Sites, select_server, start_sites
+from .sites import KIT_PASSWORD, Sites, check, select_server, start_sites
+from .writer import Write, Writer
 
 PLAYBOOKS = {"b": "fail_over_vault", "a": "fail_back_vault"}
 """The playbook that makes each site active."""
@@ -30,17 +32,24 @@ TIMEOUT = 900.0
 
 
 @contextmanager
+def deployed_sites(product: str | None, *, auto_unseal: bool, size: int = 3) -> Iterator[Sites]:
+    """Yield two new sites of `size` hosts each, with site B deployed."""
+    select_server(product)
+    with (
+        tempfile.TemporaryDirectory(prefix="custodes-sites-") as directory,
+        start_sites(Path(directory, "sites"), auto_unseal=auto_unseal, size=size) as sites,
+    ):
+        sites.deploy()
+        yield sites
+
+
+@contextmanager
 def protected_sites(product: str | None, *, auto_unseal: bool) -> Iterator[Sites]:
     """Yield both sites, deployed, protected and saved. If LAB_SITES is set, use the sites that are held there."""
     if held := os.environ.get("LAB_SITES"):
         yield Sites(Path(held))
         return
-    select_server(product)
-    with (
-        tempfile.TemporaryDirectory(prefix="custodes-sites-") as directory,
-        start_sites(Path(directory, "sites"), auto_unseal=auto_unseal) as sites,
-    ):
-        sites.deploy()
+    with deployed_sites(product, auto_unseal=auto_unseal) as sites:
         sites.protect()
         sites.save()
         yield sites
@@ -55,6 +64,25 @@ def switch(sites: Sites, to: str, directory: Path, **variables: Any) -> Playbook
         "vault_recovery_canaries": [SECRET],
     }
     return sites.playbook(PLAYBOOKS[to], directory, **{**defaults, **variables})
+
+
+def confirm_after(playbook: Playbook, change: Callable[[], None]) -> Finished:
+    """Run a playbook of `switch` on a terminal. Call `change` at the prompt, and then confirm the plan."""
+    variables, output = dict(playbook.variables), ""
+    answer = variables.pop("vault_failover_confirm")
+
+    def watch(text: str) -> None:
+        nonlocal output
+        was_asked = CONFIRMATION in output
+        output += text
+        if CONFIRMATION in output and not was_asked:
+            change()
+
+    write_private(file := playbook.cwd / "variables.json", json.dumps(variables).encode())
+    command = shlex.join([*ansible_playbook(), "-i", str(playbook.inventory), "-e", f"@{file}", playbook.name])
+    run = type_command(command, playbook.cwd, playbook.environment, {CONFIRMATION: answer}, show=watch, timeout=TIMEOUT)
+    assert run.asked, run.output
+    return Finished(run.rc, run.output, playbook.directory)
 
 
 def switch_from_kit(sites: Sites, to: str, home: Path, **variables: Any) -> tuple[Finished, list[str]]:
@@ -92,17 +120,62 @@ def run_with_kills(playbook: Playbook) -> tuple[Finished, list[tuple[str, str]]]
         print(f"killed after {step[0] or 'the start'}{f', in {step[1]}' if step[1] else ''}", flush=True)
 
 
-def _read_step(directory: Path) -> tuple[str, str] | None:
+def read_journal(directory: Path) -> dict[str, Any]:
+    """Return the journal in the directory of a failover, or nothing if there is none."""
     with suppress(FileNotFoundError):
-        content = json.loads((directory / "journal.json").read_text())
-        run = content.get("state", content).get("run") or {}
-        return run.get("step") or "", (run.get("request") or {}).get("step") or ""
-    return None
+        return dict(json.loads((directory / "journal.json").read_text()))
+    return {}
+
+
+def _read_step(directory: Path) -> tuple[str, str] | None:
+    if not (content := read_journal(directory)):
+        return None
+    run = content.get("state", content).get("run") or {}
+    return run.get("step") or "", (run.get("request") or {}).get("step") or ""
+
+
+def read_loss(finished: Finished) -> str:
+    """Return the row "Lost writes" of the summary."""
+    row = re.search(r"Lost writes\W+(.*)", finished.output)
+    assert row, finished.output
+    return row[1]
+
+
+def assert_switched(finished: Finished, to: str, *, planned: bool) -> None:
+    """Assert that the run has made this site active, has read the canaries, and has written its records."""
+    record = check(finished).record
+    outcome = (record["status"], record["failover"]["to"], record["failover"]["planned"])
+    assert outcome == ("recovered", to, planned), finished.output
+    assert record["secrets"]
+    assert all(secret["readable"] for secret in record["secrets"])
+    assert finished.record_file.with_suffix(".html").exists()
+
+
+def assert_reports_returned(sites: Sites, finished: Finished, hosts: list[str]) -> None:
+    """Assert that a failback names the hosts that ran with outdated data, and the directories that have this data."""
+    record = finished.record
+    actions = " ".join(record["required_actions"])
+    directories = [entry.split(":", 1) for entry in record["failover"]["set_aside"]]
+    assert record["failover"]["returned"] == hosts, finished.output
+    assert sorted(host for host, _path in directories) == hosts, finished.output
+    for host, path in directories:
+        assert host in actions, actions
+        assert path in actions, actions
+        assert sites.network.run([host], 'find "$1" -name vault.db', path)[host], f"{host} has no data in {path}"
+    warnings = [line for line in finished.output.splitlines() if line.lstrip().startswith("WARNING")]
+    assert any(all(host in line for host in hosts) for line in warnings), finished.output
+    assert not read_loss(finished).startswith("none"), finished.output
+    assert "no acknowledged write is lost" not in finished.flat_output.lower(), finished.output
+
+
+def list_lost(sites: Sites, writer: Writer, site: str) -> list[Write]:
+    """Return the acknowledged writes that the leader of this site does not have."""
+    return writer.list_lost(sites.list_keys(writer.prefix, site))
 
 
 def list_snapshots(sites: Sites, site: str) -> set[str]:
     """Return the names of the snapshots in the store that a node of this site has served."""
-    urls = {f"https://{sites.network.hosts[host]['address']}:8200" for host in NAMES[site]}
+    urls = {f"https://{sites.network.hosts[host]['address']}:8200" for host in sites.names[site]}
     manifests = [json.loads(sites.read_object(key)) for key in sites.list_objects() if key.endswith("Z.snap.json")]
     return {manifest["name"] for manifest in manifests if manifest.get("node") in urls}
 
@@ -120,7 +193,7 @@ def bring_up_to_date(sites: Sites) -> None:
     """Wait until site B has all writes so far. On Vault, run the units of both sites, as their timers would."""
     if sites.follows:
         index = sites.ask(sites.wait_leader("a"), "sys/leader")["raft_committed_index"]
-        for host in NAMES["b"]:
+        for host in sites.names["b"]:
             wait_for(
                 f"{host} has applied index {index}",
                 lambda host=host: sites.ask(host, "sys/leader").get("raft_applied_index", 0) >= index,
@@ -128,4 +201,4 @@ def bring_up_to_date(sites: Sites) -> None:
             )
     else:
         script = 'systemctl start custodes-standby.service; test -e "/var/lib/custodes-standby/$1"'
-        sites.network.run(NAMES["b"], script, take_snapshot(sites, "a"))
+        sites.network.run(sites.names["b"], script, take_snapshot(sites, "a"))

@@ -72,6 +72,11 @@ class Network:
     controller: dict[str, str]
     sockets: str
 
+    @property
+    def names(self) -> dict[str, list[str]]:
+        """The hosts of each site. A small estate has only the first ones of `NAMES`."""
+        return {site: [name for name in names if name in self.hosts] for site, names in NAMES.items()}
+
     def run(self, names: Iterable[str], script: str, *arguments: str) -> dict[str, str]:
         """Run a script on these hosts simultaneously, as root and without ssh. Return the output by host."""
         names, command = list(names), ("sh", "-ec", script, "sh", *arguments)
@@ -81,7 +86,7 @@ class Network:
 
     def list_running(self, sites: str = "ab") -> dict[str, str]:
         """Return the ID of the first process of each host that is powered on."""
-        names = [name for site in sites for name in NAMES[site]]
+        names = [name for site in sites for name in self.names[site]]
         pids = podman("inspect", "--format={{.State.Pid}}", *(self.hosts[name]["container"] for name in names)).split()
         return {name: pid for name, pid in zip(names, pids, strict=True) if pid != "0"}
 
@@ -98,7 +103,7 @@ class Network:
     def boot(self, site: str) -> None:
         """Start the hosts of a site that are powered off, with their files and addresses."""
         running = self.list_running(site)
-        hosts = [Host(**self.hosts[name]) for name in NAMES[site] if name not in running]
+        hosts = [Host(**self.hosts[name]) for name in self.names[site] if name not in running]
         for host in hosts:
             podman("start", host.container)
         # A unit may fail, such as the snapshot of a site that is no longer active.
@@ -111,12 +116,24 @@ class Network:
 
     def cut_off(self, site: str) -> None:
         """Drop all packets from the controller to a site, until `heal` or the next boot."""
-        self.run(NAMES[site], _DROP % ("input", "input", f"ip saddr {self.controller[site]}"))
+        self.run(self.names[site], _DROP % ("input", "input", f"ip saddr {self.controller[site]}"))
         self.forget_connections()
 
+    def separate(self, names: Iterable[str], others: Iterable[str]) -> None:
+        """Drop all packets that these hosts get from the other hosts, until `heal` or the next boot."""
+        others = list(others)
+        for name in names:
+            addresses = ", ".join(self.hosts[other]["address"] for other in others if other != name)
+            self.run([name], _DROP % ("input", "input", f"ip saddr {{ {addresses} }}"))
+
     def heal(self) -> None:
-        """End `partition` and `cut_off`."""
+        """End `partition`, `cut_off` and `separate`."""
         self.run([ROUTER, *self.list_running()], _HEAL)
+
+    def can_connect(self, source: str, target: str) -> bool:
+        """Return whether a host can open a connection to the Raft port of another host."""
+        script = 'timeout 3 bash -c ": < /dev/tcp/$1/8201" && echo open || true'
+        return "open" in self.run([source], script, self.hosts[target]["address"])[source]
 
     def delay(self, milliseconds: float) -> None:
         """Add this simulated round-trip time between the sites. 0 removes it."""
@@ -136,11 +153,13 @@ class Network:
 
 
 @contextmanager
-def start_network(directory: Path, mounts: Mapping[Path, str], sockets: Path) -> Iterator[tuple[Network, Hosts, Hosts]]:
-    """Start the hosts and the router. Yield them with the hosts of site A and of site B."""
+def start_network(
+    directory: Path, mounts: Mapping[Path, str], sockets: Path, size: int
+) -> Iterator[tuple[Network, Hosts, Hosts]]:
+    """Start `size` hosts in each site, and the router. Yield them with the hosts of site A and of site B."""
     with (
-        Hosts(directory, NAMES["a"], mounts, internal=True) as a,
-        Hosts(directory, NAMES["b"], mounts, internal=True) as b,
+        Hosts(directory, NAMES["a"][:size], mounts, internal=True) as a,
+        Hosts(directory, NAMES["b"][:size], mounts, internal=True) as b,
     ):
         router = b.add(ROUTER, _ROUTER_OPTIONS)
         routers = {"a": str(ipaddress.ip_network(a.subnet)[2]), "b": router.address}
@@ -153,9 +172,9 @@ def start_network(directory: Path, mounts: Mapping[Path, str], sockets: Path) ->
         }
         for site, own, device in (("a", a, "eth1"), ("b", b, "eth0")):
             unit = _ROUTES.format(routes="".join(f"ExecStart=ip route replace {route}\n" for route in routes[site]))
-            network.run(NAMES[site], _ADD_ROUTES, unit)
+            network.run(network.names[site], _ADD_ROUTES, unit)
             # If ARP failed for a host that is off, the sender would get an error. A lost site sends no answer at all.
-            addresses = [hosts[name]["address"] for name in NAMES[site]]
+            addresses = [hosts[name]["address"] for name in network.names[site]]
             script = "".join(f'ip neighbor replace {one} lladdr {mac_address(one)} dev "$1"\n' for one in addresses)
             network.run([ROUTER], script, device)
             as_root("sh", "-ec", _KEEP_ADDRESS + script, "sh", own.bridge)

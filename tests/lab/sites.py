@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster with two sites of three hosts. Site A is hand-made (estate.py), and the playbooks set up site B.
+"""A cluster with two sites of up to three hosts. Site A is hand-made (estate.py), and the playbooks set up site B.
 
     python -m lab.sites hold [auto]      # start the hosts and site A, until Ctrl-C; auto: auto-unseal instead of Shamir
     python -m lab.sites deploy           # run deploy_vault for site B
@@ -19,6 +19,7 @@
 
 The files are in LAB_SITES, by default build/sites. Source operator.sh there to run a playbook by hand.
 LAB_SERVER selects OpenBao 2.7 (the default) or Vault 2.0, unless BAO_BIN or VAULT_BIN names another program.
+LAB_SITE_SIZE is the number of hosts in each site, by default 3.
 The servers have their default timings. Auto-unseal is `static` on OpenBao, and a simulated AWS KMS on Vault.
 """
 
@@ -85,6 +86,8 @@ class Sites:
         self.directory = directory
         self.state = json.loads((directory / "estate.json").read_text())
         self.network = Network(**self.state["network"])
+        self.names = self.network.names
+        self.hosts = [*self.names["a"], *self.names["b"]]
         self.environment: dict[str, str] = self.state["environment"]
         self.inventory, self.kit = directory / "inventory.yml", directory / "vault-kit"
         self.follows: bool = self.state["server"].startswith("OpenBao")
@@ -112,8 +115,8 @@ class Sites:
 
     def save(self, name: str = "initial") -> None:
         """Keep the current state for `reset`. The servers restart, and site A must be the active site."""
-        self.network.run(HOSTS, _STOP)
-        self.network.run(HOSTS, _SAVE, name)
+        self.network.run(self.hosts, _STOP)
+        self.network.run(self.hosts, _SAVE, name)
         saved = self.directory / "saved" / name
         shutil.rmtree(saved, ignore_errors=True)
         saved.mkdir(parents=True)
@@ -129,9 +132,9 @@ class Sites:
         for site in NAMES:
             self.network.boot(site)
         self.network.delay(0)
-        self.network.run(HOSTS, _STOP)
+        self.network.run(self.hosts, _STOP)
         self.network.heal()
-        self.network.run(HOSTS, f"{_RESTORE}; rm -rf /run/custodes* /run/lock/custodes*", name)
+        self.network.run(self.hosts, f"{_RESTORE}; rm -rf /run/custodes* /run/lock/custodes*", name)
         for key in set(self.list_objects()) - set(objects):
             self._s3.delete_object(Bucket=BUCKET, Key=key)
         shutil.rmtree(self.kit, ignore_errors=True)
@@ -139,7 +142,7 @@ class Sites:
             shutil.copytree(saved / "kit", self.kit)
         self._start()
 
-    def unseal(self, hosts: Iterable[str] = HOSTS) -> None:
+    def unseal(self, hosts: Iterable[str] | None = None) -> None:
         """Wait until the servers of these hosts are unsealed, and give them the key shares if they need them."""
 
         def is_unsealed(host: str) -> bool:
@@ -147,7 +150,7 @@ class Sites:
                 self.ask(host, "sys/unseal", {"key": share})
             return self.ask(host, "sys/seal-status").get("sealed") is False
 
-        for host in hosts:
+        for host in self.hosts if hosts is None else hosts:
             wait_for(f"{host} is unsealed", lambda host=host: is_unsealed(host), 120)
 
     def list_serving(self) -> list[str]:
@@ -173,7 +176,7 @@ class Sites:
 
     def find_leader(self, sites: str = "ab") -> str | None:
         """Return the first host of these sites that is active."""
-        hosts = (host for site in sites for host in NAMES[site])
+        hosts = (host for site in sites for host in self.names[site])
         return next((host for host in hosts if self.ask(host, "sys/health").get("status") == 200), None)
 
     def wait_leader(self, sites: str = "ab") -> str:
@@ -193,8 +196,8 @@ class Sites:
         return sorted(host for host, votes in self.read_peers(self.wait_leader(site)).items() if votes)
 
     def writer(self, interval: float = 0.5) -> Writer:
-        """Return a client of all six nodes."""
-        addresses = {host: self.network.hosts[host]["address"] for host in HOSTS}
+        """Return a client of all nodes."""
+        addresses = {host: self.network.hosts[host]["address"] for host in self.hosts}
         return Writer(addresses, self.environment["VAULT_CACERT"], self.state["token"], interval)
 
     def list_keys(self, prefix: str, sites: str = "ab") -> list[str]:
@@ -237,7 +240,7 @@ class Sites:
         """Yield a line for each host, and the peers of each leader."""
         script = "nft list tables; [ ! -e /etc/custodes/site.json ] || cat /etc/custodes/site.json"
         details = self.network.run(self.network.list_running(), script)
-        for host in HOSTS:
+        for host in self.hosts:
             health = self.ask(host, "sys/health").get("status", "no answer") if host in details else "off"
             yield f"{host} {self.network.hosts[host]['address']} {health} {' '.join(details.get(host, '').split())}"
             if health == 200:
@@ -247,7 +250,7 @@ class Sites:
         script = (
             f"{_START}; for unit in secrets vault openbao; do systemctl is-enabled $unit 2> /dev/null || true; done"
         )
-        enabled = [host for host, states in self.network.run(HOSTS, script).items() if "enabled" in states.split()]
+        enabled = [host for host, states in self.network.run(self.hosts, script).items() if "enabled" in states.split()]
         self.unseal(enabled)
         self.wait_leader("a")
         for host in enabled:
@@ -281,17 +284,18 @@ def select_server(product: str | None = None) -> None:
 
 
 @contextmanager
-def start_sites(directory: Path, *, auto_unseal: bool) -> Iterator[Sites]:
-    """Start the hosts, the store and site A. Site B has empty hosts."""
+def start_sites(directory: Path, *, auto_unseal: bool, size: int = 3) -> Iterator[Sites]:
+    """Start `size` hosts in each site, the store and site A. Site B has empty hosts."""
     directory.mkdir(mode=0o700, parents=True)
     with Lab() as lab:
         (sockets := lab.directory / "ssh").mkdir()
-        with start_network(directory, vault_mounts(directory), sockets) as (network, a, b):
+        with start_network(directory, vault_mounts(directory), sockets, size) as (network, a, b):
             lab.address = b.gateway
-            network.run(HOSTS, "tar -C / -xf /srv/venv.tar")
+            network.run([*network.names["a"], *network.names["b"]], "tar -C / -xf /srv/venv.tar")
             seal, options, credentials = _choose_seal(lab) if auto_unseal else ("shamir", {}, {})
             nodes, s3 = estate.install(a, lab, multiplier=5), lab.seaweedfs
-            network.run(NAMES["a"], _ADD_ENVIRONMENT, "".join(f"Environment={k}={v}\n" for k, v in credentials.items()))
+            settings = "".join(f"Environment={name}={value}\n" for name, value in credentials.items())
+            network.run(network.names["a"], _ADD_ENVIRONMENT, settings)
             state = {
                 "network": vars(network),
                 "server": str(server()),
@@ -341,7 +345,7 @@ def _choose_seal(lab: Lab) -> tuple[str, dict[str, str], dict[str, str]]:
 
 def _format_inventory(lab: Lab, network: Network, a: Hosts, b: Hosts) -> dict[str, Any]:
     standby = {}
-    for name in NAMES["b"]:
+    for name in network.names["b"]:
         cert_file, key_file = lab.authority.issue(name, [name, b.host(name).address])
         files = {"vault_server_tls_cert": str(cert_file), "vault_server_tls_key": str(key_file)}
         standby[name] = network.connection(b, name) | files
@@ -354,7 +358,7 @@ def _format_inventory(lab: Lab, network: Network, a: Hosts, b: Hosts) -> dict[st
     }
     return {
         "all": {"vars": {"vault_product": server().product.lower()}},
-        "vault": {"hosts": {name: network.connection(a, name) for name in NAMES["a"]}},
+        "vault": {"hosts": {name: network.connection(a, name) for name in network.names["a"]}},
         "vault_site_b": {"hosts": standby, "vars": variables},
     }
 
@@ -364,8 +368,9 @@ def _hold(directory: Path, seal: str = "shamir") -> None:
         raise LabError(f"{directory} exists. Stop the process that holds it, or delete the directory.")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     select_server()
+    size = int(os.environ.get("LAB_SITE_SIZE") or 3)
     try:
-        with start_sites(directory, auto_unseal={"shamir": False, "auto": True}[seal]) as sites:
+        with start_sites(directory, auto_unseal={"shamir": False, "auto": True}[seal], size=size) as sites:
             sites.save("bare")
             variables = {"ANSIBLE_INVENTORY": str(sites.inventory), **sites.playbook_env}
             lines = [f"# Key shares: {' '.join(sites.state['shares'])}", f"# Password of the kit: {KIT_PASSWORD}"]
@@ -388,7 +393,7 @@ def _write(sites: Sites, seconds: str = "3600") -> None:
 
 def _run_command(sites: Sites, verb: str, arguments: list[str]) -> None:
     def run_on(where: str, script: str) -> None:
-        for host, output in sites.network.run(NAMES.get(where, [where]), f"({script}) 2>&1 || true").items():
+        for host, output in sites.network.run(sites.names.get(where, [where]), f"({script}) 2>&1 || true").items():
             print(*(f"{host}: {line}" for line in output.splitlines()), sep="\n")
 
     network = sites.network
