@@ -18,6 +18,9 @@ def estate():
 
 
 @pytest.fixture
-def sites(estate):
+def sites(estate, request):
+    other_product = "vault" if estate.follows else "openbao"
+    if request.node.get_closest_marker(other_product):
+        pytest.skip(f"needs {other_product}")
     estate.reset()
     return estate

@@ -97,9 +97,8 @@ def test_site_b_is_lost_while_active_and_deploy_vault_replaces_a_host(sites, tmp
     assert sites.list_voters("b") == B
 
 
+@pytest.mark.vault
 def test_an_encrypted_staged_snapshot_restores_and_its_lost_window_is_repaired(sites, tmp_path):
-    if sites.follows:
-        pytest.skip("OpenBao stages no snapshot")
     leader, identity = sites.wait_leader("a"), pyrage.x25519.Identity.generate()
     audit = {"type": "file", "options": {"file_path": "/tmp/audit.log"}}
     assert sites.ask(leader, "sys/audit/file", audit)["status"] == 204

@@ -11,7 +11,10 @@ from contextlib import contextmanager
 import pytest
 from lab.failover import (
     CONFIRMATION,
+    assert_reports_returned,
+    assert_switched,
     bring_up_to_date,
+    list_lost,
     list_snapshots,
     run_with_kills,
     switch,
@@ -26,8 +29,8 @@ from lab.writer import MOUNT
 pytestmark = pytest.mark.extra
 
 A, B = list(NAMES["a"]), list(NAMES["b"])
-STABLE_SECONDS = 60
-"""Autopilot needs up to 25 s to demote a node that it still knows as a permanent non-voter."""
+STABLE_SECONDS = {"OpenBao": 40, "Vault": 15}
+"""Autopilot reconciles the voters every 10 s. OpenBao needs up to 25 s to demote a former permanent non-voter."""
 
 UNITS = "systemctl show --property=UnitFileState,ActiveState,DropInPaths secrets vault openbao"
 LAYOUT = f"{UNITS}; systemctl is-active custodes-snapshot.timer; nft list tables"
@@ -51,29 +54,18 @@ def read_records(sites, hosts):
 
 @contextmanager
 def stable_voters(sites, site):
-    """Assert that exactly the hosts of the site vote, now and a minute later. The block runs in the meantime."""
+    """Assert that exactly the hosts of the site vote, now and after STABLE_SECONDS. The block runs in the meantime."""
     assert sites.list_voters(site) == sorted(NAMES[site])
-    end = time.monotonic() + STABLE_SECONDS
+    end = time.monotonic() + STABLE_SECONDS["OpenBao" if sites.follows else "Vault"]
     yield
     while True:
         is_last = time.monotonic() >= end
         assert sites.list_voters(site) == sorted(NAMES[site])
         if is_last:
             break
-        time.sleep(5)
-    assert sites.ask(sites.wait_leader(site), "sys/storage/raft/autopilot/state")["failure_tolerance"] == 1
-
-
-def list_lost(sites, writer, site):
-    return writer.list_lost(sites.list_keys(writer.prefix, site))
-
-
-def assert_switched(finished, to, *, planned):
-    record = check(finished).record
-    assert (record["status"], record["failover"]["to"], record["failover"]["planned"]) == ("recovered", to, planned)
-    assert record["secrets"]
-    assert all(secret["readable"] for secret in record["secrets"])
-    assert finished.record_file.with_suffix(".html").exists()
+        time.sleep(2)
+    state = "sys/storage/raft/autopilot/state"
+    wait_for("fault tolerance", lambda: sites.ask(sites.wait_leader(site), state).get("failure_tolerance") == 1)
 
 
 def assert_stopped_permanently(sites, hosts):
@@ -118,9 +110,8 @@ def test_a_plan_and_a_refusal_change_nothing(sites, tmp_path):
     assert not hook.exists()
 
 
+@pytest.mark.vault
 def test_a_handover_that_fails_before_the_stop_rolls_back(sites, tmp_path):
-    if sites.follows:
-        pytest.skip("OpenBao stops no site in a planned failover")
     layout = read_layout(sites)
     playbook = switch(sites, "b", tmp_path / "failover")
     # Without this directory, the leader cannot export the last snapshot. By then, the clients are blocked.
@@ -203,9 +194,12 @@ def test_the_kit_replaces_a_site_without_power_and_returns_to_it(sites, tmp_path
     old_data = sites.network.run(A, DATABASES)
     with sites.writer() as back:
         back.wait_accepted(B)
-        assert_switched(switch_from_kit(sites, "a", home)[0], "a", planned=True)
+        failback, asked = switch_from_kit(sites, "a", home)
+        assert_switched(failback, "a", planned=True)
         back.wait_accepted(A)
     with stable_voters(sites, "a"):
+        assert CONFIRMATION in asked
+        assert_reports_returned(sites, failback, A)
         assert list_lost(sites, back, "a") == []
         assert list_lost(sites, later, "a") == later.list_accepted(A, 0)
         for host, now in sites.network.run(A, DATABASES).items():
@@ -279,5 +273,6 @@ def test_an_unplanned_failover_and_its_failback_that_are_killed_at_each_step_fin
     with stable_voters(sites, "a"):
         assert [write for write in list_lost(sites, writer, "a") if write.host in B] == []
         assert sites.list_keys(f"{MOUNT}/kills", "a") == ["before"]
+        assert finished.record["failover"]["returned"] == A
         assert all(len(found.splitlines()) > 1 for found in sites.network.run(A, DATABASES).values())
     assert read_layout(sites) == layout
