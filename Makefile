@@ -19,7 +19,7 @@ demo: setup ## assess and protect a real cluster, lose all of it, and recover it
 drill: setup ## run the quarterly drill on loopback and write its report, with a simulated Loki (V=1: all output)
 	@$(PYTHON) -m drill $(VERBOSE)
 
-test: setup ## unit, lint, sanity, docs, integration and molecule, side by side, with a table at the end
+test: setup ## unit, lint, sanity, docs, integration, molecule and failover, side by side, with a table at the end
 	@$(LAYERS)
 
 test-all: setup ## make test with the long Molecule scenarios, the tests marked extra (slow, or need Go or npm), pki, logs and sites
@@ -43,6 +43,9 @@ integration: setup ## real servers on loopback; Loki and the clouds are simulate
 molecule: setup ## roles and playbooks on hosts with systemd: containers of this machine, which takes root or sudo
 	@$(LAYERS) molecule molecule-alerts molecule-vault
 
+failover: setup ## one unplanned failover and its failback, on OpenBao with one host in each site, which takes root or sudo
+	@$(LAYERS) failover
+
 pki: setup ## rotations with real SPIRE, ACME and Kubernetes, and trust stores with real clients (the first run builds SPIRE)
 	@$(LAYERS) pki
 
@@ -55,8 +58,8 @@ kubernetes: setup ## recoveries, faults and manifests on a real Kubernetes node,
 logs: setup ## the log pipeline with real OpenSearch, Elasticsearch and S3, a simulated Loki, and the Fluent Bit in FLUENT_BIT_BIN or on PATH
 	@$(LAYERS) logs
 
-sites: setup ## failover and failback between two sites of three hosts with systemd, on OpenBao and on Vault, which takes root or sudo
-	@$(LAYERS) sites sites-vault
+sites: setup ## failover and failback between two sites of three hosts with systemd, on OpenBao and on Vault side by side, which takes root or sudo
+	@$(LAYERS) --parallel sites sites-vault
 
 compat: setup ## backup, recovery and upgrades on five versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m compat $(ONLY)
@@ -104,4 +107,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test test-all unit unit-all lint sanity integration molecule pki month kubernetes logs sites compat matrix bench docs runbooks pictures dist release format setup lock clean
+.PHONY: help demo drill test test-all unit unit-all lint sanity integration molecule failover pki month kubernetes logs sites compat matrix bench docs runbooks pictures dist release format setup lock clean

@@ -55,6 +55,9 @@ CPU_TIME = str(TESTS / "tools" / "cpu_time.py")
 DRILLS = "tests/integration/test_dr_drill.py"
 """A layer of its own, because it takes minutes and mostly waits."""
 
+FAILOVER = "tests/sites/test_smallest_estate.py"
+"""The only test of two sites that is short enough for `make test`."""
+
 SCENARIO_LAYERS = {"default": "molecule-vault", "protect": "molecule-vault", "monitoring": "molecule-alerts"}
 """The longest Molecule scenarios have their own layers, so that they run beside the others."""
 
@@ -92,6 +95,10 @@ def _molecule(layer: str) -> list[Command]:
     return [[PYTHON, "-m", "lab.molecule", "test", name] for name in selected]
 
 
+def _sites(marked: str) -> list[Command]:
+    return [[*PYTEST, "--verbose", "-rsP", "--durations=10", "tests/sites", f"--ignore={FAILOVER}", "-m", marked]]
+
+
 LAYERS: dict[str, Callable[[], list[Command]]] = {
     "unit-1": lambda: [[*QUICK_UNIT_TESTS, *_first_half()]],
     "unit-2": lambda: [[*QUICK_UNIT_TESTS, "tests/unit", *(f"--ignore={path}" for path in _first_half())]],
@@ -104,6 +111,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "integration-extra": lambda: _integration("extra and not vault", 2),
     "integration-extra-vault": lambda: _integration("extra and (vault or both_products)", 1),
     "drills": lambda: [[*PYTEST, "--verbose", DRILLS, "-m", "not (vault or extra)"]],
+    "failover": lambda: [[*PYTEST, "--verbose", FAILOVER]],
     "molecule": lambda: _molecule("molecule"),
     "molecule-alerts": lambda: _molecule("molecule-alerts"),
     "molecule-vault": lambda: _molecule("molecule-vault"),
@@ -111,7 +119,8 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "month": lambda: [[*PYTEST, "--verbose", "--capture=no", "tests/month"]],
     "kubernetes": lambda: [[*PYTEST, "--verbose", "tests/k8s"]],
     "logs": lambda: [[*PYTEST, "--verbose", "--numprocesses=3", "--dist=loadfile", "-rsP", "tests/logs"]],
-    **dict.fromkeys(("sites", "sites-vault"), lambda: [[*PYTEST, "--verbose", "-rsP", "tests/sites"]]),
+    "sites": lambda: _sites("not vault"),
+    "sites-vault": lambda: _sites("not openbao"),
     "bench": lambda: [[PYTHON, "-m", "benchmarks"]],
 }
 
@@ -121,6 +130,7 @@ SERVERS = {
     "integration-extra": "openbao",
     "integration-extra-vault": "vault",
     "drills": "openbao",
+    "failover": "openbao",
     "molecule-vault": "vault",
     "pki": "openbao",
     "kubernetes": "openbao",
@@ -133,7 +143,7 @@ SERVERS = {
 PORT_RANGES = {
     **dict.fromkeys(("integration", "logs"), 0),
     **dict.fromkeys(("integration-vault", "integration-extra"), 4),
-    "integration-extra-vault": 6,
+    **dict.fromkeys(("failover", "integration-extra-vault", "sites-vault"), 6),
     "pki": 7,
     **dict.fromkeys(("molecule-alerts", "drills"), 8),
     **dict.fromkeys(("molecule-vault", "molecule"), 9),
@@ -151,7 +161,7 @@ LANES: list[list[str]] = [
     ["molecule-alerts", "drills"],
     ["molecule-vault", "molecule"],
     ["unit-all", "integration-vault"],
-    ["lint"],
+    ["failover", "lint"],
     ["sanity", "docs"],
 ]
 # The lanes of `make test-all`. pki takes longest and mostly waits, so it starts first. Each other extra layer starts
@@ -162,8 +172,8 @@ ALL_LANES: list[list[str]] = [
     ["molecule-alerts", "drills"],
     ["molecule-vault", "molecule"],
     ["unit-all", "integration-vault", "integration-extra"],
-    ["lint", "integration-extra-vault"],
-    ["sanity", "docs", "sites", "sites-vault"],
+    ["failover", "lint", "integration-extra-vault", "sites-vault"],
+    ["sanity", "docs", "sites"],
 ]
 LOW_PRIORITY = {"lint", "sanity"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
@@ -171,7 +181,7 @@ NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 1
 PYTEST_LAYERS = {
     *("unit-1", "unit-2", "unit-all"),
     *("integration", "integration-vault", "integration-extra", "integration-extra-vault"),
-    *("drills", "pki", "month", "kubernetes", "logs", "sites", "sites-vault"),
+    *("drills", "failover", "pki", "month", "kubernetes", "logs", "sites", "sites-vault"),
 }
 
 
