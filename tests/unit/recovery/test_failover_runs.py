@@ -123,3 +123,14 @@ def test_the_plan_says_that_a_missing_node_leaves_two_voters(sites):
 def test_a_complete_site_gets_no_warning(sites):
     result, _state = sites.run("", check=True)
     assert (result.get("failed"), "WARNING" in sites.output) == (None, False)
+
+
+@pytest.mark.parametrize("recovers", [True, False])
+def test_autopilot_gets_time_to_see_the_followers_after_an_election(openbao, vault, recovers):
+    path = "sys/storage/raft/autopilot/state"
+    healthy = vault.client().request("GET", path)
+    vault.clear("GET", path).on("GET", path, {**healthy, "servers": {"a1": healthy["servers"]["a1"]}})
+    if recovers:
+        vault.on("GET", path, healthy)
+    result, _state = openbao.run("", check=True)
+    assert ("as healthy" in result.get("msg", ""), " PLANNED" in openbao.output) == (not recovers, recovers)

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import time
-from contextlib import nullcontext, suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 
 from ...backup.download import SNAPSHOT_API
 from ...base.errors import RecoveryError, VaultPermissionError
@@ -21,17 +21,23 @@ from .progress import get_leader_url, get_node_ids, get_plan, get_progress, get_
 
 _REPLICATION_SECONDS = 15.0
 
+_HEALTH_SECONDS = 30.0
+"""After an election, autopilot reports every follower as unhealthy until it has updated its state."""
 
-def check_login(context: Context) -> Autopilot | None:
-    """Fail unless the login can read the canaries and make the change. Return the state of OpenBao's autopilot."""
-    settings = context.settings
-    follows = get_plan(context).follows
+
+def log_in(context: Context) -> AbstractContextManager[VaultClient]:
+    """Return a session with the leader."""
     connection = context.connection(get_leader_url(context), context.login_namespace)
+    return auth.session(connection, context.settings.login)
+
+
+def check_login(context: Context, client: VaultClient) -> None:
+    """Fail unless the login can read the canaries and make the change."""
+    settings = context.settings
+    needed = voters.PERMISSIONS if get_plan(context).follows else {SNAPSHOT_API: "read"}
+    lacking = _list_missing_permissions(client, needed)
     namespace = settings.namespace or context.login_namespace
-    with auth.session(connection, settings.login) as client:
-        lacking = _list_missing_permissions(client, voters.PERMISSIONS if follows else {SNAPSHOT_API: "read"})
-        autopilot = read_autopilot(client) if follows else None
-        reads = read_secrets(lambda: nullcontext(client), [], settings.canaries, namespace)
+    reads = read_secrets(lambda: nullcontext(client), [], settings.canaries, namespace)
     # The same canaries decide at the end whether the new site works.
     if unreadable := [str(one["problem"]) for one in reads.describe() if not one["readable"]]:
         raise RecoveryError(
@@ -42,7 +48,6 @@ def check_login(context: Context) -> Autopilot | None:
             f"The login lacks permissions: {'; '.join(lacking)}. Run protect_vault again with both sites in the "
             "inventory, or set vault_recovery_auth to an administrator's login."
         )
-    return autopilot
 
 
 def _list_missing_permissions(client: VaultClient, needed: dict[str, str]) -> list[str]:
@@ -60,15 +65,22 @@ def list_followers(context: Context) -> list[str]:
     return [host for host in hosts if host not in get_plan(context).to_start and reports[host]["peers"]]
 
 
-def check_health(context: Context, autopilot: Autopilot, followers: list[str]) -> None:
+def check_health(context: Context, client: VaultClient, followers: list[str]) -> None:
     """Fail unless autopilot would give these hosts a vote."""
     node_ids = get_node_ids(context)
-    healthy = [server["id"] for server in autopilot["servers"] if server["healthy"]]
-    if behind := [host for host in followers if node_ids[host] not in healthy]:
-        raise RecoveryError(
-            f"Cannot move the votes: autopilot does not report {', '.join(behind)} as healthy. Wait until these nodes "
-            "follow the leader. If they cannot, and you accept the loss of writes, stop the other site first."
-        )
+    deadline = time.monotonic() + min(_HEALTH_SECONDS, context.settings.wait_timeout)
+    while True:
+        autopilot = read_autopilot(client) or Autopilot()
+        healthy = [server["id"] for server in autopilot.get("servers", ()) if server["healthy"]]
+        behind = [host for host in followers if node_ids[host] not in healthy]
+        if not behind:
+            return
+        if time.monotonic() >= deadline:
+            raise RecoveryError(
+                f"Cannot move the votes: autopilot does not report {', '.join(behind)} as healthy. Wait until these "
+                "nodes follow the leader. If they cannot, and you accept the loss of writes, stop the other site first."
+            )
+        time.sleep(0.25)
 
 
 def check_replication(context: Context, followers: list[str]) -> None:

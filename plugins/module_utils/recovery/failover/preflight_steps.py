@@ -11,6 +11,7 @@ from typing import Any
 from ...base.errors import RecoveryError
 from ...base.paths import make_directory
 from ...vault import voters
+from ...vault.health import read_autopilot
 from ...vault.products import OPENBAO, VAULT
 from ..common import lock_steps
 from ..common.login_check import login_problems
@@ -20,7 +21,7 @@ from ..engine.operations import get_host, make_timestamp, read_ca
 from ..engine.run import Operation
 from ..report.summary import duration
 from . import leader_checks
-from .cases import AlreadyActive, Promote, promotes_copy, takes_last_snapshot
+from .cases import AlreadyActive, MoveVotes, Promote, promotes_copy, takes_last_snapshot
 from .observation import observe_sites
 from .plan import SitePlan, make_plan
 from .plan_summary import describe
@@ -103,20 +104,24 @@ def plan(context: Context) -> None:
 def _check_cluster(context: Context) -> bool:
     """Fail unless a cluster that this run relies on works. Return whether no vote has to move to the target."""
     found = get_plan(context)
-    if takes_last_snapshot(found.case):
-        leader_checks.check_login(context)
     if not found.follows:
+        if takes_last_snapshot(found.case):
+            with leader_checks.log_in(context) as client:
+                leader_checks.check_login(context, client)
         return True
-    autopilot = leader_checks.check_login(context) if get_progress(context).leader else None
-    if not autopilot:
+    if not get_progress(context).leader:
         return False
-    # An interrupted run may have left nodes that only this run brings back.
-    if found.record["complete"] and not get_facts(context):
-        followers = leader_checks.list_followers(context)
-        leader_checks.check_health(context, autopilot, followers)
-        if not isinstance(found.case, AlreadyActive):
-            leader_checks.check_replication(context, followers)
-    return not voters.find_next_change(autopilot, list(get_node_ids(context).values()))
+    with leader_checks.log_in(context) as client:
+        leader_checks.check_login(context, client)
+        # An interrupted run may have left nodes that only this run brings back.
+        if found.record["complete"] and not get_facts(context):
+            followers = leader_checks.list_followers(context)
+            leader_checks.check_health(context, client, followers)
+            if isinstance(found.case, MoveVotes):
+                leader_checks.check_replication(context, followers)
+        autopilot = read_autopilot(client)
+    node_ids = list(get_node_ids(context).values())
+    return autopilot is not None and not voters.find_next_change(autopilot, node_ids)
 
 
 def _needs_no_repair(sites: Sites, found: SitePlan) -> bool:

@@ -18,7 +18,6 @@ from ...base.files import write_json
 from ...base.paths import remove_file
 from ...node.export import LAST_SNAPSHOT
 from ...snapshot.manifest import Manifest, manifest_path
-from ...vault import auth
 from ..common.failure_steps import get_failure
 from ..engine.context import Context
 from ..engine.facts import NEW_NODES
@@ -30,8 +29,8 @@ from ..restore import preflight_steps as restore_preflight
 from ..restore.observation import archive_keys
 from ..restore.progress import RestoreRun
 from .cases import HandOver, RestoreStaged
+from .leader_checks import log_in
 from .progress import (
-    get_leader_url,
     get_plan,
     get_progress,
     get_snapshot_directory,
@@ -120,8 +119,7 @@ def _point_to_snapshot(context: Context) -> Settings:
 
 
 def _take_trial_snapshot(context: Context, directory: Path) -> Path:
-    connection = context.connection(get_leader_url(context), context.login_namespace)
-    with auth.session(connection, context.settings.login) as client:
+    with log_in(context) as client:
         return take_snapshot(client, directory / "trial.snap", _SNAPSHOT_SECONDS).path
 
 
