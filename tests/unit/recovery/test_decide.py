@@ -48,7 +48,7 @@ def make_state(changes):
 def walk(changes, cluster, faults=()):
     """Return the steps of a run. `faults` has the fault that a step leaves behind."""
     (journal, settings), steps = make_run(changes), []
-    while step := decide(journal, settings, cluster):
+    while step := decide(journal, settings, lambda: cluster):
         steps.append(step.code)
         finish(journal, step)
         if step is Step.STOP_OTHERS:

@@ -48,6 +48,9 @@ class Node(NamedTuple):
 Cluster = Mapping[str, Node]
 """The nodes that are inventory hosts, by address."""
 
+Observe = Callable[[], Cluster]
+"""Asks these nodes. A node that hangs costs seconds, so only a decision that depends on them asks."""
+
 
 @dataclass(frozen=True)
 class Terminal:

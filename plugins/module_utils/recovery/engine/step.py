@@ -63,6 +63,15 @@ class BaseStep(Enum):
         """The name of the step in the journal and in a request."""
         return self.name.lower()
 
+    def is_ahead(self, done: Collection[str]) -> bool:
+        """Return whether a run has not passed this step, for an enumeration that lists its steps in their order.
+
+        A run never goes back. It has passed a step that it did not need, even if it would need that step now.
+        """
+        order = list(type(self))
+        remaining = order[order.index(self) :]
+        return not any(step.code in done for step in remaining)
+
     def perform(self, context: Context) -> None:
         """Do the work on the controller. Raises CustodesError and OSError."""
         if self.value.perform:
@@ -73,15 +82,8 @@ _Step = TypeVar("_Step", bound=BaseStep)
 
 
 def skip_passed(steps: Iterable[_Step], done: Collection[str]) -> Iterator[_Step]:
-    """Yield the steps that a run has not passed, for an enumeration that lists its steps in their order.
-
-    A run never goes back. It has passed a step that it did not need, even if it would need that step now.
-    """
-    for step in steps:
-        order = list(type(step))
-        remaining = order[order.index(step) :]
-        if not any(later.code in done for later in remaining):
-            yield step
+    """Yield those of the steps that are ahead of a run."""
+    return (step for step in steps if step.is_ahead(done))
 
 
 class Procedure(NamedTuple):

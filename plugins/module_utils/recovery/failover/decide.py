@@ -8,12 +8,12 @@ cases.py explains the four cases. The generators are lazy, so a condition can us
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 from ...base.errors import CustodesError
 from ..common.failure_steps import FailureStep, decide_after_failure, describe_failure
 from ..common.prompts import lacks_key_shares
-from ..engine.context import Cluster, Context
+from ..engine.context import Context, Observe
 from ..engine.journal import Journal
 from ..engine.run import Failure
 from ..engine.settings import Settings
@@ -24,9 +24,6 @@ from .cases import HandOver, MoveVotes, Promote, RestoreStaged, takes_last_snaps
 from .plan import SitePlan
 from .progress import FailoverRun
 from .steps import Step
-
-Observe = Callable[[], Cluster]
-"""Returns the nodes of the target site. Only a restore needs them."""
 
 _MOVE_CLIENTS = (Step.RUN_COMMAND, Step.MARK_SITES)
 
@@ -110,10 +107,10 @@ def _hand_over(journal: Journal, settings: Settings, observe: Observe, case: Han
     """Vault, planned. The clients wait only for the upload: the restore is prepared with a trial snapshot."""
     if case.has_last_snapshot:
         yield from (Step.FENCE, Step.CHOOSE)
-        yield from restore.prepare(journal, settings, observe())
+        yield from restore.prepare(journal, settings, observe)
     else:
         yield from (Step.OPEN_TARGET, Step.CHOOSE)
-        yield from restore.prepare(journal, settings, observe())
+        yield from restore.prepare(journal, settings, observe)
         yield from (Step.BLOCK_CLIENTS, Step.LAST_SNAPSHOT, Step.FENCE)
     yield from restore.restore_and_verify(journal, settings)
     yield from _MOVE_CLIENTS
@@ -126,7 +123,7 @@ def _restore_staged(journal: Journal, settings: Settings, observe: Observe) -> I
     if journal.get(FailoverRun).needs_age_key:
         yield Step.ASK_AGE_KEY
     yield Step.CHOOSE
-    yield from restore.prepare(journal, settings, observe())
+    yield from restore.prepare(journal, settings, observe)
     yield from restore.restore_and_verify(journal, settings)
     yield from _MOVE_CLIENTS
     yield Step.WAIT_REDUNDANT

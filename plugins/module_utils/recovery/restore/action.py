@@ -4,6 +4,8 @@
 """Choose the action of a recovery, or refuse it. This is the only place that decides, and it has no side effects.
 
 `action_facts.py` derives the facts from the nodes and the journal. `refusals.py` has the message of each refusal.
+
+A source cluster that lives on other nodes is another matter: see origin.py.
 """
 
 from __future__ import annotations

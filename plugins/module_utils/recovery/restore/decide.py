@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from ...base.errors import CustodesError
 from ..common.failure_steps import FailureStep, decide_after_failure, describe_failure
 from ..common.prompts import lacks_key_shares
-from ..engine.context import Cluster, Context
+from ..engine.context import Context, Observe
 from ..engine.journal import Journal
 from ..engine.run import Failure
 from ..engine.settings import Settings, needs_age_key
@@ -25,15 +25,15 @@ from .progress import HungNodes, LockedOutNodes, NeedsRestart, RestoreRun
 from .steps import TITLES, Step
 
 
-def decide(journal: Journal, settings: Settings, cluster: Cluster) -> Step | None:
+def decide(journal: Journal, settings: Settings, observe: Observe) -> Step | None:
     """Return the first step that is needed and that the run has not passed, or None if the run is complete."""
-    return next(skip_passed(_recover(journal, settings, cluster), journal.run.done), None)
+    return next(skip_passed(_recover(journal, settings, observe), journal.run.done), None)
 
 
-def prepare(journal: Journal, settings: Settings, cluster: Cluster) -> Iterator[Step]:
+def prepare(journal: Journal, settings: Settings, observe: Observe) -> Iterator[Step]:
     """Yield the remaining steps between the choice of the snapshot and its upload. A failover contains them."""
-    yield from skip_passed(_preflight(journal, settings, cluster), journal.run.done)
-    yield from skip_passed(_prepare_nodes(journal, cluster), journal.run.done)
+    yield from skip_passed(_preflight(journal, settings, observe), journal.run.done)
+    yield from skip_passed(_prepare_nodes(journal, observe), journal.run.done)
 
 
 def restore_and_verify(journal: Journal, settings: Settings) -> Iterator[Step]:
@@ -42,27 +42,27 @@ def restore_and_verify(journal: Journal, settings: Settings) -> Iterator[Step]:
     yield from skip_passed(_verify(journal), journal.run.done)
 
 
-def _recover(journal: Journal, settings: Settings, cluster: Cluster) -> Iterator[Step]:
+def _recover(journal: Journal, settings: Settings, observe: Observe) -> Iterator[Step]:
     if settings.from_store and any(map(needs_age_key, settings.stores)):
         yield Step.ASK_AGE_KEY
     yield Step.CHOOSE
-    yield from _preflight(journal, settings, cluster)
+    yield from _preflight(journal, settings, observe)
     if journal.run.action == NOTHING or journal.run.check_mode:
         yield Step.DISCARD
         return
-    yield from _prepare_nodes(journal, cluster)
+    yield from _prepare_nodes(journal, observe)
     yield from _restore(journal, settings)
     yield from _verify(journal)
     yield Step.WAIT_REDUNDANT
     yield Step.FINISH
 
 
-def _preflight(journal: Journal, settings: Settings, cluster: Cluster) -> Iterator[Step]:
+def _preflight(journal: Journal, settings: Settings, observe: Observe) -> Iterator[Step]:
     run = journal.run
     progress = journal.get(RestoreRun)
     yield Step.INSPECT
     yield Step.LOCK
-    if nodes_to_start(journal, cluster):
+    if Step.START_DOWN.is_ahead(run.done) and nodes_to_start(journal, observe()):
         yield Step.START_DOWN
     if Step.START_DOWN.code in run.done:
         yield Step.INSPECT_AGAIN
@@ -82,10 +82,10 @@ def _preflight(journal: Journal, settings: Settings, cluster: Cluster) -> Iterat
         yield Step.SET_ASIDE
 
 
-def _prepare_nodes(journal: Journal, cluster: Cluster) -> Iterator[Step]:
+def _prepare_nodes(journal: Journal, observe: Observe) -> Iterator[Step]:
     action = journal.run.action
     if action in (INITIALIZE, CONTINUE):
-        if nodes_to_stop(journal, cluster):
+        if Step.STOP_OTHERS.is_ahead(journal.run.done) and nodes_to_stop(journal, observe()):
             yield Step.STOP_OTHERS
         yield Step.INITIALIZE
     if action == REPLACE:
@@ -126,7 +126,7 @@ def _verify(journal: Journal) -> Iterator[Step]:
 def _observe_and_decide(context: Context) -> BaseStep | None:
     if failure := context.run.failure:
         return decide_after_failure(context.run, failure)
-    return decide(context.journal, context.settings, context.observe())
+    return decide(context.journal, context.settings, context.observe)
 
 
 def _explain(context: Context, step: BaseStep, error: CustodesError) -> Failure:
