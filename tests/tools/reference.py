@@ -121,17 +121,26 @@ def places() -> str:
     return "\n".join(rows) + "\n"
 
 
+def _coverage_row(technique: str) -> str:
+    """Return the table row of a technique, with its rules and the variants that no rule reports."""
+    variants = [attack for attack in ATTACKS if attack.technique == technique]
+    reported = [attack for attack in variants if attack.rule]
+    count = f"{len(reported)} of {len(variants)}"
+    after_sweep = sum(attack.scan == "sweep" for attack in reported)
+    if after_sweep:
+        count += f" ({after_sweep} after the daily sweep)"
+    names = sorted({f"`{attack.rule}`" for attack in reported})
+    missed = [f"**{attack.variant}.** {attack.out_of_scope}" for attack in variants if not attack.rule]
+    return f"| {technique} | {count} | {', '.join(names)} | {' '.join(missed)} |"
+
+
 def coverage() -> str:
-    """Return the table of the attack variants."""
+    """Return the table of the attack techniques."""
     reported = sum(bool(attack.rule) for attack in ATTACKS)
     rows = [f"Of {len(ATTACKS)} variants, {reported} are reported, and {len(ATTACKS) - reported} are out of scope.", ""]
-    rows += ["| technique | variant | rule | severity |", "| --- | --- | --- | --- |"]
-    for attack in ATTACKS:
-        result = f"Out of scope. {attack.out_of_scope} |"
-        if attack.rule:
-            when = ", after the daily sweep" if attack.scan == "sweep" else ""
-            result = f"`{attack.rule}`{when} | {attack.severity or RULES[attack.rule].severity}"
-        rows.append(f"| {attack.technique} | {attack.variant} | {result} |")
+    rows += ["| technique | variants reported | rules | not detected, and why |", "| --- | --- | --- | --- |"]
+    techniques = dict.fromkeys(attack.technique for attack in ATTACKS)
+    rows += [_coverage_row(technique) for technique in techniques]
     return "\n".join(rows) + "\n"
 
 
