@@ -1,6 +1,6 @@
 ---
 # Attack variants by MITRE ATT&CK technique. lab/attacks.py describes the fields. The test test_host_detection_attacks.py imitates each
-# variant on a disposable host, and docs/reference/host-detection-coverage.md lists them. Never run these scripts on another host.
+# variant on a disposable host, and docs/reference/host-detection-coverage.md summarizes them. Never run these scripts on another host.
 # Every implant is a copy of sleep or does not exist, every library is empty, and the only peer is a silent socket on that host.
 functions: |
   state=/var/lib/custodes/detection logs=/var/log/security config=/etc/custodes/detect.json loader=$(echo /lib*/ld-linux*.so.?)
