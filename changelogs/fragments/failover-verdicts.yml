@@ -9,3 +9,4 @@ bugfixes:
   - A journal that has changed nodes no longer expires after a day.
   - A failover of OpenBao restores the votes before it runs ``vault_failover_command``. The timeout also ends the children of that command.
   - A recovery no longer restarts all nodes twice, and the start limit of a systemd unit no longer stops it.
+  - A ``vault_failover_command`` that has failed no longer blocks the failback. The summary names a lost host that has returned during the run.

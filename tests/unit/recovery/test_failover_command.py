@@ -25,3 +25,12 @@ def test_the_timeout_ends_the_children(tmp_path):
     assert select.select([reader], [], [], 30)[0]
     assert os.read(reader, 1) == b""
     os.close(reader)
+
+
+def test_a_failed_command_does_not_wait_for_its_children():
+    assert "status 3: zone locked" in run_shell("sleep 120 & echo zone locked; exit 3", {}, timeout=60)
+
+
+def test_a_successful_command_is_awaited_with_its_children(tmp_path):
+    assert run_shell(f"(sleep 1; touch {tmp_path}/moved) &", {}) == ""
+    assert (tmp_path / "moved").exists()

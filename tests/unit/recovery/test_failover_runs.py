@@ -4,8 +4,13 @@
 """Run a failover while the sites change, and compare its claims with what it knows. Both sites are simulated."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import describe_loss
-from unit.recovery.test_report import make_record
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import (
+    describe_loss,
+    result_lines,
+)
+from unit.recovery.test_report import STEP, make_record
 from unit.recovery.two_sites import A, B, TwoSites
 
 FACTS = {"to": "b", "planned": False, "follows": False, "moves": True, "lost": A, "returned": []}
@@ -134,3 +139,29 @@ def test_autopilot_gets_time_to_see_the_followers_after_an_election(openbao, vau
         vault.on("GET", path, healthy)
     result, _state = openbao.run("", check=True)
     assert ("as healthy" in result.get("msg", ""), " PLANNED" in openbao.output) == (not recovers, recovers)
+
+
+@pytest.mark.parametrize("returns", [[], ["a2"]])
+def test_the_summary_names_a_lost_host_that_has_returned_during_the_run(openbao, returns):
+    openbao.kill(A).run("promote_copy", lost=A)
+    openbao.serve(returns).resume_at(Step.RUN_COMMAND)
+    actions = openbao.resume_at(Step.CONCLUDE)["actions"]
+    assert [" a2 is running now" in action for action in actions] == [False] + [True] * len(returns)
+
+
+def test_only_a_failover_that_the_hosts_have_not_recorded_blocks_the_way_back(openbao):
+    openbao.kill(A).run("promote_copy", lost=A)
+    lock_id = openbao.context.state["lock_id"]
+    openbao.serve(A).report(A, error=None, running=True)
+    with pytest.raises(RecoveryError, match="unfinished"):
+        openbao.run("inspect_sites", "a")
+    openbao.resume_at(Step.MARK_SITES)
+    result, state = openbao.run("inspect_sites", "a")
+    assert (result["lock_id"], state.get("failover")) == (lock_id, None)
+    assert list(openbao.directory.glob("journal-*.json"))
+
+
+def test_the_failed_command_is_not_blamed_for_the_missing_voters():
+    problems = {"Tolerates the loss of a node": "two voters", "Move the clients": "status 3"}
+    steps = [{**STEP, "name": name, "detail": {"problem": problem}} for name, problem in problems.items()]
+    assert "Tolerates the loss of a node: NO: two voters" in result_lines(make_record(steps=steps, redundant=False))

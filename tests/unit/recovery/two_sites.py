@@ -98,6 +98,7 @@ class TwoSites:
             self.requested.append(result["request"]["step"])
             context = opening.resume(settings, terminal, json.loads(json.dumps(result)))
             result = procedures.advance(context, 7, [*map(self._answer, result["request"]["operations"])])
+        self.context, context.answers = context, []
         return result, context.state
 
     def _answer(self, operation):
@@ -110,6 +111,11 @@ class TwoSites:
         if "set_aside" in actions:
             answer["backup_path"] = "/data/custodes-backup-1"
         return {"item": operation, **answer}
+
+    def resume_at(self, step):
+        """Perform a later step on the journal of the last run."""
+        step.perform(self.context)
+        return self.context.state["failover"]
 
     @property
     def output(self):

@@ -30,6 +30,7 @@ class Failover(TypedDict, total=False):
         fenced_at: the time from which the old site is known to be stopped or blocked.
         old_indexes, knows_last_write: see `failover.cases.Promote`. They are from before the fence.
         missing_entries: Raft entries that the promoted copy is known to lack. None if the loss is unknown.
+        marked: the reachable hosts record the change as complete. Only the user's command may still be due.
         command_problem: how vault_failover_command has failed in the last run that reached it.
     """
 
@@ -51,6 +52,7 @@ class Failover(TypedDict, total=False):
     old_indexes: dict[str, int]
     knows_last_write: bool
     missing_entries: int | None
+    marked: bool
     command_problem: str
 
 

@@ -152,6 +152,10 @@ def _can_resume(previous: Journal, nodes: Sequence[str], now: datetime) -> bool:
         return True
     if not previous.may_have_changed_nodes():
         return False
+    # The hosts have the result of this failover. A command that keeps failing must not block the way back.
+    is_marked = (previous.data.get("failover") or {}).get("marked")
+    if is_marked and set(nodes).isdisjoint(previous_nodes):
+        return False
     # A node that has failed since the previous run can join later. The plan of a quorum recovery needs all nodes.
     has_fewer_nodes = bool(nodes) and set(nodes) < set(previous_nodes)
     if has_fewer_nodes and not previous.data.get("quorum"):

@@ -10,11 +10,13 @@ from ...node.check_results import PASSED
 from ..engine.context import Context
 from ..engine.operations import format_backups
 from ..engine.run import Operation
+from ..report.record import COMMAND_STEP
 from .command import run_shell
+from .observation import list_running
 from .plan_summary import describe_returned
 from .progress import change_record, get_facts, get_plan, get_progress, list_reachable_others, list_target, save_facts
 from .refusals import RUNBOOK
-from .site_requests import on_host
+from .site_requests import on_host, require
 
 _ORIGIN_CHECK = "the source cluster is not running"
 """The check of a restore that the fence replaces."""
@@ -31,7 +33,7 @@ def run_command(context: Context) -> None:
     if problem:
         problem = context.hide(f"vault_failover_command {problem}")
     save_facts(context, {"command_problem": problem})
-    context.record("Move the clients", problem=problem)
+    context.record(COMMAND_STEP, problem=problem)
 
 
 def _list_emptied(context: Context) -> list[str]:
@@ -56,6 +58,12 @@ def request_mark(context: Context) -> list[Operation]:
         else:
             operations.append(on_host(context, host, ["record", "start_agent"]))
     return operations
+
+
+def note_mark(context: Context) -> None:
+    """Note that the hosts know the active site, so that this journal no longer blocks the way back."""
+    require("record the active site")(context)
+    save_facts(context, {"marked": True})
 
 
 def conclude(context: Context) -> None:
@@ -87,8 +95,15 @@ def _list_actions(context: Context) -> list[str]:
         paths = ", ".join(format_backups(context.state.get("outdated_data", {})))
         outcome = f"That data is set aside in {paths}." if paths else "It is stopped now."
         actions.append(f"{describe_returned(facts['returned'])} {outcome} {RUNBOOK}")
-    if facts["lost"]:
-        actions.append(f"Keep {', '.join(facts['lost'])} switched off. If they return, they must be stopped. {RUNBOOK}")
+    # A host that an interrupted run has declared lost may have joined since then.
+    lost = [host for host in facts["lost"] if host not in list_target(context)]
+    if lost:
+        actions.append(f"Keep {', '.join(lost)} switched off. If they return, they must be stopped. {RUNBOOK}")
+    if running := list_running(context, lost):
+        actions.append(
+            f"The server on {', '.join(running)} is running now, and may accept writes that the active site never "
+            f"gets. Run this playbook again without vault_failover_lost, so that it stops that server. {RUNBOOK}"
+        )
     return actions
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
+import time
 from collections.abc import Mapping
 from contextlib import suppress
 
@@ -16,6 +17,7 @@ from ...base.text import shorten_output
 from ...vault.server_log import hide_credentials
 
 TIMEOUT = 300.0
+_POLL_SECONDS = 0.2
 
 
 def run_shell(command: str, variables: Mapping[str, str], timeout: float = TIMEOUT) -> str:
@@ -31,7 +33,7 @@ def run_shell(command: str, variables: Mapping[str, str], timeout: float = TIMEO
         start_new_session=True,
     ) as shell:
         try:
-            printed = shell.communicate(script, timeout)[0]
+            printed = _wait(shell, script, timeout)
         except subprocess.TimeoutExpired:
             _end_group(shell.pid)
             return f"did not end within {timeout:g} s, so the playbook has ended its processes"
@@ -43,6 +45,21 @@ def run_shell(command: str, variables: Mapping[str, str], timeout: float = TIMEO
     output = Redactor({"command": command}).text(printed.decode(errors="replace"))
     output = shorten_output(hide_credentials(output))
     return f"failed with status {shell.returncode}: {output or 'no output'}"
+
+
+def _wait(shell: subprocess.Popen[bytes], script: bytes | None, timeout: float) -> bytes:
+    """Return the output when the shell and its children have ended. Raises TimeoutExpired."""
+    deadline = time.monotonic() + timeout
+    while True:
+        try:
+            return shell.communicate(script, _POLL_SECONDS)[0]
+        except subprocess.TimeoutExpired:
+            if time.monotonic() >= deadline:
+                raise
+        script = None
+        has_failed = bool(shell.poll())
+        if has_failed:
+            _end_group(shell.pid)
 
 
 def _end_group(leader: int) -> None:

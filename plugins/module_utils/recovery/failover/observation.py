@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
@@ -32,6 +33,14 @@ def observe_sites(context: Context) -> Sites:
         time.sleep(0.25)
         sites = _look(context)
     return sites
+
+
+def list_running(context: Context, names: Collection[str]) -> list[str]:
+    """Return those of these hosts whose node answers this controller now."""
+    hosts = [host for host in context.settings.production if host.name in names]
+    with ThreadPoolExecutor(16) as pool:
+        members = pool.map(partial(_read_member, context), hosts)
+    return [member.name for member in members if member.health.initialized]
 
 
 def _look(context: Context) -> Sites:

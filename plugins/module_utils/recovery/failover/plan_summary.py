@@ -64,11 +64,12 @@ def _list_steps(plan: SitePlan, site: str, old_site: str, age: str) -> Iterator[
 
 
 def _list_warnings(plan: SitePlan, site: str, old_site: str) -> Iterator[str]:
-    if plan.left_out:
-        count = len(plan.voters)
+    count = len(plan.voters)
+    if plan.left_out or count < 3:
+        without = f"without {', '.join(plan.left_out)}, " if plan.left_out else ""
         voters = "1 voter" if count == 1 else f"{count} voters"
         tolerance = "" if count > 2 else " It will not tolerate the loss of a node."
-        yield f"without {', '.join(plan.left_out)}, {site} will have {voters}.{tolerance}"
+        yield f"{without}{site} will have {voters}.{tolerance}"
     if plan.advice:
         yield f"a node of {old_site} is alive. {plan.advice}"
     if plan.to_block:

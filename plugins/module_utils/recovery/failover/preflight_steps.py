@@ -203,6 +203,8 @@ def _collect_facts(context: Context, sites: Sites, found: SitePlan) -> Failover:
         "timestamp": earlier.get("timestamp") or make_timestamp(),
         "checks": checks,
     }
+    if not isinstance(found.case, AlreadyActive):
+        facts["marked"] = False
     # After the fence, the old nodes are stopped and report nothing.
     if isinstance(found.case, Promote) and not sites.is_committed:
         facts["old_indexes"] = found.case.old_indexes

@@ -90,7 +90,7 @@ class Step(BaseStep):
     RUN_COMMAND = Work(7, closing_steps.run_command)
     MARK_SITES = Work(
         7,
-        require("record the active site"),
+        closing_steps.note_mark,
         on_sites("Record the active site", closing_steps.request_mark, closing_steps.intend_mark),
     )
     CONCLUDE = Work(7, closing_steps.conclude)

@@ -17,8 +17,10 @@ from ..engine.facts import PostcheckResult
 
 RECORD_FORMAT = 1
 
-CANARY_STEP, REDUNDANCY_STEP = "Read the canaries on every node", "Tolerates the loss of a node"
-"""Names of the steps that the reports look for."""
+# Names of the steps that the reports look for.
+CANARY_STEP = "Read the canaries on every node"
+REDUNDANCY_STEP = "Tolerates the loss of a node"
+COMMAND_STEP = "Move the clients"
 
 
 class RecordedSnapshot(TypedDict):

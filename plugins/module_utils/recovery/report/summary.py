@@ -9,7 +9,7 @@ from ...base import textfile
 from ...base.renamed import STEP_DETAILS
 from ...base.text import escape_line, escape_markdown, markdown_row
 from ...snapshot.manifest import known_dependencies
-from .record import RECOVERED, RecoveryRecord, Step
+from .record import COMMAND_STEP, RECOVERED, RecoveryRecord, Step
 
 BEGIN_RESTORE = "Begin the restore"
 RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
@@ -150,7 +150,8 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     # During most of a planned change, the old site serves the clients.
     time_name = "Duration of the change, mostly without an outage" if is_lossless(record) else "Recovery time (RTO)"
     rows.append((time_name, _format_measurement(record, "rto")))
-    not_tolerant = ": ".join(["NO", *(step["detail"]["problem"] for step in _find_problem_steps(record)[-1:])])
+    problems = [step["detail"]["problem"] for step in _find_problem_steps(record) if step["name"] != COMMAND_STEP]
+    not_tolerant = ": ".join(["NO", *problems[-1:]])
     redundant = {None: "not known", True: "yes", False: not_tolerant}[record["redundant"]]
     rows.append(("Tolerates the loss of a node", redundant))
     if forced := [step["name"] for step in record["steps"] if step["detail"].get("forced")]:
