@@ -26,6 +26,7 @@ NEEDS_LOGIN = {
     "roles/dr_drill/tasks/finish.yml": {"drill_signature"},
     "roles/vault_server/tasks/restart.yml": {"vault_step_down"},
     "roles/vault_server/tasks/verify.yml": {"vault_audit_file"},
+    "roles/vault_server/tasks/votes.yml": {"_vault_standby_votes"},
     "roles/vault_server/tasks/wait.yml": {"vault_cluster_info"},
     "roles/vault_snapshot/tasks/access.yml": {"vault_snapshot_access", "vault_raft_snapshot"},
 }
