@@ -29,7 +29,7 @@ from pathlib import Path
 
 import yaml
 from benchmarks._measure import Cost, Row, main, note
-from benchmarks.recover import MEAN_ELECTION_SECONDS, RATIO_GOAL, parse_election_seconds
+from benchmarks.recover import MEAN_ELECTION_SECONDS, parse_election_seconds
 from lab.estate import SECRET
 from lab.failover import TIMEOUT, bring_up_to_date, list_snapshots, protected_sites, switch
 from lab.playbook import Playbook
@@ -38,6 +38,7 @@ from lab.site_network import NAMES
 from lab.sites import Sites, check
 from lab.writer import Writer
 
+RATIO_GOAL = 1.2
 SECONDS_GOAL = 30.0
 INTERVAL = 0.15
 """Seconds between two writes to one node."""

@@ -41,7 +41,7 @@ from lab.processes import spawn
 from lab.seed import fill
 from lab.vault import VaultCluster
 
-RATIO_GOAL = 1.2
+RATIO_GOAL = 1.1
 SECONDS_GOAL = 60.0
 MEAN_ELECTION_SECONDS = 7.5
 TIMEOUT = 900.0
