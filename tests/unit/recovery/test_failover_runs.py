@@ -88,7 +88,7 @@ def test_hosts_that_the_failover_has_stopped_have_not_returned(sites):
         ({}, None, "unknown"),
         ({"a1": 50}, None, "unknown"),
         ({"a1": 70}, 20, "at least 20"),
-        ({"a1": 50, "a2": 49}, 0, "none"),
+        ({"a1": 50, "a2": 49}, 0, "none until the plan was confirmed"),
         ({"a1": 50, "a2": 51}, 1, "at least 1"),
     ],
 )

@@ -48,7 +48,8 @@ def describe_loss(record: RecoveryRecord) -> str:
         return "unknown, because too few nodes of the old site have reported their Raft index"
     if missing:
         return f"those in at least {missing} Raft entries, which had not reached the new site"
-    return "none, because the new site has reached the Raft index of the old site"
+    # An old site that still has its majority can elect a leader between the last look and the fence.
+    return "none until the plan was confirmed, because the new site has the Raft index that the old site had then"
 
 
 def list_other_safety_snapshots(record: RecoveryRecord) -> list[str]:
