@@ -319,6 +319,8 @@ class _Run:
         ]
         origin = replace(origin, dependencies=dependencies, site=self.claim[0], site_generation=self.claim[1])
         manifest = build_manifest(name, info, origin, taken_at, self._get_flag_reason(info, origin))
+        if self.settings.rpo:
+            manifest["rpo_seconds"] = round(self.settings.rpo)
         # A forged manifest in a store can cause a healthy snapshot to be flagged. If the snapshot is healthy compared
         # with this host's last one, or there is none, remember it anyway, so that the retention rules protect it.
         if not manifest["flagged"] or not (self._is_uncompared() or self._compare_with_own(info, origin)):

@@ -140,6 +140,18 @@ class SnapshotReader:
                     break
         return self._written_at, self._meta.get("Index", 0)
 
+    def read_keys(self, chunks: Iterable[bytes]) -> Passport:
+        """Read only the start, and return a passport without leases, quotas and namespaces. Nothing is verified.
+
+        Raises:
+            SnapshotCorruptError: the bytes cannot be the start of a valid snapshot.
+        """
+        for chunk in unwrap(chunks):
+            self.feed(chunk)
+            if self._entries.passport.has_keys:
+                break
+        return self._entries.passport.finish()
+
     def _guard(self, step: Callable[..., None], *args: bytes) -> None:
         if self._error:
             raise self._error

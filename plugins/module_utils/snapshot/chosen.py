@@ -34,6 +34,7 @@ class ChosenSnapshot(TypedDict, total=False):
     manifest: Manifest | None
     passport: object
     rekey: str | None
+    tampering: str
     restore_test: RestoreTest | None
     store_clock_offset: int | None
     rejected: list[dict[str, str]]

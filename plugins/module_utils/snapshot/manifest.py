@@ -73,6 +73,7 @@ class Manifest(TypedDict, total=False):
     stored_sha256: str | None
     site: str | None
     site_generation: int | None
+    rpo_seconds: int | None
     sha256: str | None
     key_counts: dict[str, int] | None
     passport: object
@@ -296,7 +297,7 @@ def _format_value(value: object) -> str:
 _TEXT = (_is_text, f"a line of at most {_MAX_TEXT_LENGTH} characters")
 _NUMBER = (_is_number, "a 64-bit integer")
 _FIELDS: Mapping[str, tuple[Callable[[object], bool], str]] = {
-    **dict.fromkeys(("format", "index", "term", "size", "stored_size", "site_generation"), _NUMBER),
+    **dict.fromkeys(("format", "index", "term", "size", "stored_size", "site_generation", "rpo_seconds"), _NUMBER),
     **dict.fromkeys(("name", "cluster_name", "cluster_id", "vault_version", "seal_type", "seal_key_id"), _TEXT),
     **dict.fromkeys(("node", "sha256", "stored_sha256", "product", "site"), _TEXT),
     "taken_at": (_is_time, "an ISO 8601 timestamp with a time zone"),

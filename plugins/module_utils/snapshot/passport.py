@@ -16,6 +16,7 @@ from contextlib import suppress
 from typing import Any, TypedDict
 
 from ..base.untrusted import MAX_ITEMS, load_json, read_varint, sanitize
+from ..vault.products import OPENBAO, VAULT
 from .key_check import key_check_value
 
 SCHEMA = {
@@ -25,6 +26,9 @@ SCHEMA = {
     "key_id": str,
     "key_generation": str,
     "key_check": str,
+    "recovery_key_mark": str,
+    "cluster_mark": str,
+    "product": str,
     "versions": [str],
     "plugins": [str],
     "quotas": [str],
@@ -34,7 +38,9 @@ SCHEMA = {
 
 SEAL, RECOVERY, STORED_KEYS = b"core/seal-config", b"core/recovery-config", b"core/hsm/barrier-unseal-keys"
 _SHAMIR_KEY, _RECOVERY_KEY = b"core/shamir-kek", b"core/recovery-key"
-KEY_ENTRIES = frozenset({SEAL, RECOVERY, STORED_KEYS, _SHAMIR_KEY, _RECOVERY_KEY})
+_WRAPPING_KEY = b"core/wrapping/jwtkey"
+"""A cluster writes this entry once. It sorts after all other entries that describe the seal and the product."""
+KEY_ENTRIES = frozenset({SEAL, RECOVERY, STORED_KEYS, _SHAMIR_KEY, _RECOVERY_KEY, _WRAPPING_KEY})
 """Entries whose values the passport needs."""
 
 MAX_KEY_ENTRY_BYTES = 2**20
@@ -48,6 +54,8 @@ _MAX_NAME_BYTES = 160
 _LISTS = {b"core/versions/": "versions", b"core/plugin-catalog/": "plugins", b"sys/quotas/rate-limit/": "quotas"}
 _NAMESPACE = re.compile(rb"(?:namespaces/[^/]+/)*")
 _LEASES = b"sys/expire/id/"
+_MOUNTS = b"core/mounts"
+"""Vault keeps its mounts in this entry. OpenBao keeps each mount in an entry below it."""
 _TOKEN_HASH = re.compile(rb"h[0-9a-f]{64}")
 
 
@@ -60,6 +68,9 @@ class Passport(TypedDict):
     key_id: str
     key_generation: str
     key_check: str
+    recovery_key_mark: str
+    cluster_mark: str
+    product: str
     versions: list[str]
     plugins: list[str]
     quotas: list[str]
@@ -75,6 +86,12 @@ class PassportCollector:
         self._lists: dict[str, list[str]] = {name: [] for name in _LISTS.values()}
         self._leases: dict[bytes, int] = {}
         self._sealed_namespaces = 0
+        self._products: set[str] = set()
+
+    @property
+    def has_keys(self) -> bool:
+        """Whether the rest of the snapshot can add only leases, quotas and namespaces."""
+        return _WRAPPING_KEY in self._entries
 
     def add_entry(self, key: bytes, value_field: bytes) -> None:
         """Keep one of KEY_ENTRIES. `value_field` is the part of the protobuf message after the key."""
@@ -89,6 +106,10 @@ class PassportCollector:
             self._count_lease(namespace, name[len(_LEASES) :])
         elif namespace:
             self._sealed_namespaces += name == SEAL
+        elif name == _MOUNTS:
+            self._products.add(VAULT)
+        elif name.startswith(_MOUNTS + b"/"):
+            self._products.add(OPENBAO)
         else:
             for prefix, field in _LISTS.items():
                 if name.startswith(prefix) and len(self._lists[field]) < MAX_ITEMS:
@@ -128,8 +149,17 @@ class PassportCollector:
         # shares, so it does not start a new key generation.
         names = (STORED_KEYS, _SHAMIR_KEY) if passport.get("seal_type") == "shamir" else (_RECOVERY_KEY,)
         if keys := b"".join(entries.get(name, b"") for name in names) + passport.get("key_id", "").encode():
-            passport["key_generation"] = hashlib.sha256(keys).hexdigest()[:16]
+            passport["key_generation"] = _mark(keys)
+        # An escrow snapshot keeps the recovery key of its source, although it has a key generation of its own.
+        passport["recovery_key_mark"] = _mark(entries.get(_RECOVERY_KEY, b""))
+        passport["cluster_mark"] = _mark(entries.get(_WRAPPING_KEY, b""))
+        if len(self._products) == 1:
+            [passport["product"]] = self._products
         return get_passport({"passport": passport})
+
+
+def _mark(ciphertext: bytes) -> str:
+    return hashlib.sha256(ciphertext).hexdigest()[:16] if ciphertext else ""
 
 
 def get_passport(source: Mapping[str, object]) -> Passport:

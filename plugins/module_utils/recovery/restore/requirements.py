@@ -64,7 +64,7 @@ class Source(NamedTuple):
     """The cluster that a snapshot was taken from.
 
     Attributes:
-        manifest: the snapshot's manifest. If the snapshot has none, only the version from its passport.
+        manifest: the snapshot's manifest. If the snapshot has none, only the version and the product from its passport.
         seal_type: type of the seal that encrypted the snapshot, if known.
         newest_version: highest version that the cluster has run, if known.
     """
@@ -79,6 +79,8 @@ class Source(NamedTuple):
         passport = get_passport(snapshot)
         newest_version = max(passport["versions"], key=parse_version, default=None)
         manifest = snapshot.get("manifest") or {"vault_version": newest_version}
+        if passport["product"] and not manifest.get("product"):
+            manifest = {**manifest, "product": passport["product"]}
         seal_type = passport["seal_type"] or known_seal_type(manifest)
         return cls(manifest, seal_type, newest_version)
 
