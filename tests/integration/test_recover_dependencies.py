@@ -105,7 +105,11 @@ def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     assert plan.rc != 0
     assert "database/creds/readonly: 1 of 2" in plan.flat_output
     assert "accepts only secret IDs issued at or before" in plan.flat_output
-    refused = recovery.run(accept_risks=["leases"], auth=newer_login)
+    without_terminal = recovery.run()
+    assert "vault_recovery_accept_risks to leases" in without_terminal.record["problem"]
+    assert cluster.nodes[0].health() == 501
+    recovery.typed["ask_leases"] = "yes"
+    refused = recovery.run(auth=newer_login)
     assert "knows only the credentials and policies that existed at" in refused.record["problem"]
 
     def has_account(lease: dict[str, dict[str, str]]) -> bool:

@@ -152,6 +152,8 @@ class Recovery:
             request = result["request"]
             if request["task"] == "ask_key_shares":
                 settings = replace(settings, typed_key_shares=self.typed.get(request["task"], ""))
+            if request["task"] == "ask_leases":
+                settings = replace(settings, typed_lease_answer=self.typed.get(request["task"], ""))
             if request["task"] == "ask_age_key":
                 settings = replace(settings, typed_age_identity=self.typed.get(request["task"], ""))
             changes = [one for one in request["operations"] if one["name"] in ("stop", "start", "set_aside")]

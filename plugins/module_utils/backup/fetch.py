@@ -132,6 +132,8 @@ class FetchResult:
         restore_test: see `read_restore_test`.
         ignored: sentences that name the folders and files that were not considered.
         newer_foreign: the items of `rejected` that were passed over only because they have no manifest.
+        alternatives: the copies that could have been chosen in its place, newest first. Empty for a request by name.
+        tampering: warning that the copy is an earlier version of a deleted or overwritten snapshot.
     """
 
     copy: Copy
@@ -146,6 +148,8 @@ class FetchResult:
     restore_test: RestoreTest | None = None
     ignored: list[str] = field(default_factory=list)
     newer_foreign: list[dict[str, str]] = field(default_factory=list)
+    alternatives: list[Copy] = field(default_factory=list)
+    tampering: str = ""
 
     def to_dict(self) -> ChosenSnapshot:
         """Return the result of the module."""
@@ -165,6 +169,8 @@ class FetchResult:
             "ignored": self.ignored,
             "unreachable_stores": self.unreachable,
         }
+        if self.tampering:
+            result["tampering"] = self.tampering
         return {**result, **describe_content(self.info)} if self.info else result
 
 
@@ -195,6 +201,47 @@ def fetch(
         SnapshotError: there is no valid candidate. The message lists the rejected copies and the reasons.
         FileError: no store can be read, or the file cannot be written.
     """
+
+    def load(copy: Copy, manifest: Manifest | None) -> FetchResult:
+        # In check mode, the directory may not exist yet.
+        is_directory = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
+        path = dest / get_local_name(copy.entry.name) if is_directory else dest
+        fetched = FetchResult(copy, path, manifest)
+        _download_if_needed(fetched, check)
+        return fetched
+
+    return _choose(stores, name, candidates, now, seal_type, load)
+
+
+def preview(stores: Sequence[Store], candidates: int, now: datetime, max_bytes: int) -> FetchResult:
+    """Return the choice of `fetch` for ``latest``, without writing a file. Raises the errors of `fetch`.
+
+    A snapshot that is larger than `max_bytes`, or that is encrypted for a key that the store lacks, is not read. Its
+    result has no `info`.
+    """
+
+    def load(copy: Copy, manifest: Manifest | None) -> FetchResult:
+        fetched = FetchResult(copy, Path(os.devnull), manifest, changed=False)
+        check_fields(manifest or {}, f"{copy.entry.name}.json")
+        if copy.entry.size <= max_bytes and "age" not in (manifest or {}):
+            fetched.info = _verify_remote(fetched)
+            _check_manifest(manifest, fetched.info)
+        elif manifest and copy.entry.size not in (manifest.get("size"), manifest.get("stored_size")):
+            raise _RejectedError("its size differs from its manifest")
+        return fetched
+
+    return _choose(stores, LATEST, candidates, now, None, load)
+
+
+def _choose(
+    stores: Sequence[Store],
+    name: str,
+    candidates: int,
+    now: datetime,
+    seal_type: str | None,
+    load: Callable[[Copy, Manifest | None], FetchResult],
+) -> FetchResult:
+    """Return the first snapshot that `load` accepts. See `fetch`."""
     cutoff = _parse_cutoff(name)
     cutoff = cutoff if cutoff and cutoff.tzinfo else None
     by_name = cutoff is None and name not in (LATEST, PREVIOUS)
@@ -206,11 +253,8 @@ def fetch(
         chosen = _select_by_age(inventory, name, cutoff, now)
 
     def load_copy(copy: Copy, manifest: Manifest | None) -> FetchResult:
-        # In check mode, the directory may not exist yet.
-        is_directory = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
-        path = dest / get_local_name(copy.entry.name) if is_directory else dest
-        fetched = FetchResult(copy, path, manifest, unreachable=inventory.unreachable)
-        _download_if_needed(fetched, check)
+        fetched = load(copy, manifest)
+        fetched.unreachable = inventory.unreachable
         fetched.warnings = _get_copy_warnings(fetched, expects_manifest=True)
         return fetched
 
@@ -223,6 +267,11 @@ def fetch(
     if not by_name:
         _report_ignored(fetched, stores, inventory)
         _report_undated(fetched, inventory.own if fetched.manifest else [*inventory.own, *inventory.foreign])
+        # A snapshot with a manifest is chosen before all others, so they are no alternative to it.
+        peers = (
+            [copy for copy in chosen if copy.entry.has_manifest] if fetched.manifest else [*chosen, *inventory.unread]
+        )
+        _note_alternatives(fetched, peers, cutoff, seal_type)
     if not by_name and name != PREVIOUS:
         _report_newer_foreign(fetched, inventory.foreign, cutoff or now + MAX_CLOCK_SKEW)
     fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, inventory.own)
@@ -277,10 +326,21 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         raise _make_not_found(str(path), inventory, rejected + list_ignored([store]))
     _report_ignored(fetched, [store] if is_directory else [], inventory)
     _report_undated(fetched, copies)
+    _note_alternatives(fetched, chosen, None, seal_type)
     with suppress(FileError):
         neighbors = copies if is_directory else list_store(store)
         fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, neighbors)
     return fetched
+
+
+def _note_alternatives(
+    fetched: FetchResult, copies: Sequence[Copy], cutoff: datetime | None, seal_type: str | None
+) -> None:
+    """Keep the copies that were not rejected. An operator who selects a seal type has said which cluster is meant."""
+    rejected = {rejection["name"] for rejection in fetched.rejected}
+    in_time = [copy for copy in copies if cutoff is None or copy.entry.taken_at <= cutoff]
+    if not seal_type:
+        fetched.alternatives = [copy for copy in in_time if copy.entry.name not in rejected]
 
 
 def _report_ignored(fetched: FetchResult, stores: Sequence[Store], inventory: Inventory) -> None:

@@ -148,6 +148,10 @@ class SnapshotCorruptError(SnapshotError):
     """The data is not a complete and valid Vault Raft snapshot."""
 
 
+class MixedClustersError(SnapshotError):
+    """The snapshots to choose from belong to several clusters."""
+
+
 class SnapshotMismatchError(SnapshotError):
     """The snapshot is valid, but it is not the expected one."""
 

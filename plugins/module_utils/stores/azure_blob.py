@@ -142,6 +142,9 @@ class AzureStore(SdkStore):
         has_policy = properties.has_immutability_policy and not properties.immutable_storage_with_versioning_enabled
         return bool(has_policy or properties.has_legal_hold)
 
+    def accepts_lock(self) -> bool:
+        return bool(self._container.get_container_properties().immutable_storage_with_versioning_enabled)
+
     def get_status(self, error: BaseException) -> Optional[int]:
         status = getattr(error, "status_code", None)
         return status if isinstance(status, int) else None

@@ -114,6 +114,14 @@ class Store(Protocol):
     def reader(self, name: str) -> AbstractContextManager[Iterator[bytes]]:
         """Return a context manager that streams the bytes of a snapshot."""
 
+    def open_earlier(self, since: datetime, start: str) -> list[Store]:
+        """Return read-only stores with the snapshots that were deleted or overwritten. Only S3 has any.
+
+        Args:
+            since: leave out the snapshots that were stored before this time.
+            start: leave out the names that sort before this text.
+        """
+
     def checksum_matches(self, name: str, sha256: str) -> bool | None:
         """Return whether the store's checksum matches the written data, or None if the store reports no checksum."""
 

@@ -15,6 +15,7 @@ import os
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from datetime import datetime
 from types import SimpleNamespace
 from typing import IO, Any, Final, Optional
 
@@ -27,7 +28,7 @@ FIELD: Final = "age"
 """The field of a public manifest that contains the encrypted manifest."""
 PUBLIC_FIELDS = (
     *("format", "name", "taken_at", "index", "term", "size", "sha256"),
-    *("cluster_id", "seal_type", "key_counts", "flagged", "recipients", "site", "site_generation"),
+    *("cluster_id", "seal_type", "key_counts", "flagged", "recipients", "site", "site_generation", "rpo_seconds"),
 )
 """The fields that the backup's retention and its comparison of snapshots need."""
 
@@ -55,6 +56,7 @@ class EncryptedStore:
         except ImportError as error:
             raise make_import_error("age encryption", "pyrage", error) from error
         self._store, self._age = store, pyrage
+        self._keys = (recipients, identity)
         self._written: dict[str, tuple[str, int]] = {}
         # A key file has comments, and YAML may have joined its lines.
         keys = re.findall(r"AGE-SECRET-KEY-1\w+", identity) or identity.split()
@@ -69,6 +71,9 @@ class EncryptedStore:
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._store, name)
+
+    def open_earlier(self, since: datetime, start: str) -> list[Any]:
+        return [EncryptedStore(store, *self._keys) for store in self._store.open_earlier(since, start)]
 
     @contextmanager
     def writer(self, name: str) -> Iterator[Any]:

@@ -12,7 +12,7 @@ import shutil
 import stat
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
-from datetime import timedelta
+from datetime import datetime, timedelta
 from itertools import islice
 from pathlib import Path
 from typing import IO, Any
@@ -26,6 +26,7 @@ from .base import (
     LOCK,
     MANIFEST_SUFFIX,
     Listing,
+    Store,
     StoredSnapshot,
     check_name,
     find_ignored_names,
@@ -90,6 +91,9 @@ class FilesystemStore:
     def list_snapshots(self) -> list[StoredSnapshot]:
         entries = self._list(date_folders=False).get_snapshots()
         return sort_newest_first(entry for entry in entries if is_valid_name(entry.name))
+
+    def open_earlier(self, since: datetime, start: str) -> list[Store]:  # noqa: ARG002 - Store interface
+        return []
 
     def list_files(self) -> Listing:
         return self._list(date_folders=True)

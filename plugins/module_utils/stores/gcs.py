@@ -198,6 +198,14 @@ class GcsStore(SdkStore):
                 return not self._bucket.test_iam_permissions(["storage.buckets.update"], **self._get_limits())
         return bool(self._bucket.retention_period and self._bucket.retention_policy_locked)
 
+    def accepts_lock(self) -> bool:
+        self._bucket.reload(**self._get_limits())
+        return bool(self._bucket.object_retention_mode == "Enabled")
+
+    def read_location(self) -> str:
+        self._bucket.reload(**self._get_limits())
+        return str(self._bucket.location or "").lower()
+
     def get_status(self, error: BaseException) -> Optional[int]:
         status = getattr(getattr(error, "response", None), "status_code", None) or getattr(error, "code", None)
         return int(status) if isinstance(status, int) else None

@@ -8,6 +8,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from datetime import datetime
 from types import SimpleNamespace
 from typing import Any
 
@@ -22,6 +23,9 @@ class MeteredStore:
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._store, name)
+
+    def open_earlier(self, since: datetime, start: str) -> list[Any]:
+        return [MeteredStore(store, self._count) for store in self._store.open_earlier(since, start)]
 
     @contextmanager
     def writer(self, name: str) -> Iterator[Any]:

@@ -10,6 +10,7 @@ import os
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager
+from datetime import datetime
 from types import SimpleNamespace
 from typing import Any, Optional
 
@@ -127,6 +128,9 @@ class ObjectStore(ABC):
                 listing.sizes[name] = size
         listing.folders = sorted(skipped)
         return listing
+
+    def open_earlier(self, since: datetime, start: str) -> list[Any]:  # noqa: ARG002 - Store interface
+        return []
 
     def _list_top(self) -> dict[str, int]:
         sizes = {self._name(key): size for key, size in self.list_sizes(self.prefix, "list the snapshots").items()}

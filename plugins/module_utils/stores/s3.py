@@ -23,6 +23,7 @@ from .base import MANIFEST_SUFFIX, MAX_NAME_BYTES, StoredSnapshot, describe_obje
 from .objects import ObjectStore
 from .s3_client import Bucket, quote_safely
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
+from .s3_versions import EarlierVersions, list_layers
 
 Response = Mapping[str, Any]
 
@@ -117,6 +118,10 @@ class S3Store(ObjectStore):
             folders = (entry.get("Prefix", "") for entry in page.get("CommonPrefixes", ()))
             sizes.update({folder: 0 for folder in folders if folder.startswith(prefix) and folder.endswith("/")})
         return sizes
+
+    def open_earlier(self, since: datetime, start: str) -> list[Any]:
+        layers = list_layers(self._bucket, self.prefix, since, start)
+        return [EarlierVersions(self.options, self._bucket, layer) for layer in layers]
 
     def remove(self, key: str) -> None:
         self._bucket.send("delete_object", f"delete {self._name(key)}", Key=key)

@@ -39,7 +39,7 @@ MAX_LISTING_SECONDS = 600
 MAX_LISTING_MIB = 256
 """Memory limit for all pages together. An object needs about 1 KiB."""
 _DEFAULT_PAGE_SIZE = 1000
-_LISTING_FIELDS = {"IsTruncated", "Contents", "Uploads", "Name", "Bucket", "KeyCount"}
+_LISTING_FIELDS = {"IsTruncated", "Contents", "Uploads", "Versions", "Name", "Bucket", "KeyCount"}
 
 _PARSER_ERRORS = (ValueError, ArithmeticError, TypeError, LookupError, AttributeError)
 _MAX_MESSAGE_LENGTH = 500
@@ -357,7 +357,7 @@ class Bucket:
         supports only version 1 of ListObjects sends such pages, and the newest snapshots are on the last page.
 
         Args:
-            operation: ``list_objects_v2`` or ``list_multipart_uploads``.
+            operation: ``list_objects_v2``, ``list_object_versions`` or ``list_multipart_uploads``.
             action: See `send`.
             arguments: Arguments of the botocore method.
 
@@ -371,7 +371,7 @@ class Bucket:
         deadline = time.monotonic() + seconds
         for _page_number in range(MAX_PAGES):
             try:
-                page = self.send(operation, action, **arguments, **position)
+                page = self.send(operation, action, **{**arguments, **position})
             except S3Error as error:
                 if (operation, error.status) != ("list_objects_v2", 501) or position:
                     raise
@@ -403,7 +403,7 @@ class Bucket:
         """Return the error for a successful response that cannot be used."""
         return InvalidResponseError(f"{self._describe(action, operation)} returned an invalid response: {reason}.")
 
-    def chunks(self, body: Any, key: str, action: str, size: int) -> Iterator[bytes]:
+    def chunks(self, body: Any, key: str, action: str, size: int, **version: str) -> Iterator[bytes]:
         """Stream the body of an object, and resume it after a lost connection. Raises StoreError."""
         offset = 0
         with ExitStack() as stack:
@@ -416,7 +416,7 @@ class Bucket:
                     if not retries_left:
                         raise
                     response = self.send(
-                        "get_object", action, Key=key, **({"Range": f"bytes={offset}-"} if offset else {})
+                        "get_object", action, Key=key, **version, **({"Range": f"bytes={offset}-"} if offset else {})
                     )
                     body = stack.enter_context(closing(response["Body"]))
                     if offset and not response.get("ContentRange", "").startswith(f"bytes {offset}-"):
@@ -489,6 +489,9 @@ def _get_next_request(operation: str, page: dict[str, Any]) -> tuple[str, dict[s
             "KeyMarker": page.get("NextKeyMarker") or last.get("Key"),
             "UploadIdMarker": page.get("NextUploadIdMarker") or last.get("UploadId"),
         }
+        return operation, {name: value for name, value in markers.items() if value}
+    if operation == "list_object_versions":
+        markers = {"KeyMarker": page.get("NextKeyMarker"), "VersionIdMarker": page.get("NextVersionIdMarker")}
         return operation, {name: value for name, value in markers.items() if value}
     if page.get("NextContinuationToken"):
         return operation, {"ContinuationToken": page["NextContinuationToken"]}

@@ -60,6 +60,14 @@ class SdkStore(ObjectStore):
         """Return whether the bucket or the container has a protection that the credentials cannot remove."""
 
     @abstractmethod
+    def accepts_lock(self) -> bool:
+        """Return whether the bucket or the container has the feature that object_lock_mode needs."""
+
+    def read_location(self) -> str:
+        """Return the region of the bucket, or "" if the service does not report it."""
+        return ""
+
+    @abstractmethod
     def get_status(self, error: BaseException) -> Optional[int]:
         """Return the HTTP status of an SDK's exception, or None if there was no response."""
 

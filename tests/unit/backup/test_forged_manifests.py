@@ -31,12 +31,13 @@ def test_host_keeps_its_last_snapshot_of_a_key_generation(world: World) -> None:
     assert [name[11:13] for name in world.store("a").data] == ["26", "28"]
 
 
-@pytest.mark.parametrize(("ahead", "stops"), [(0, False), (9 * 3600, True)])
-def test_date_in_the_future_does_not_hide_the_leases(ahead: int, stops: bool) -> None:
+@pytest.mark.parametrize("ahead", [0, 9 * 3600])
+def test_date_in_the_future_does_not_hide_the_leases(ahead: int) -> None:
     snapshot = {"taken_at": NOW.isoformat(), "passport": {"leases": {"db": 1}}}
-    assert [risk.stops for risk in find_risks(snapshot, {}, {}, NOW.timestamp() - ahead) if risk.kind == "leases"] == [
-        stops
+    [message] = [
+        risk.message for risk in find_risks(snapshot, {}, {}, NOW.timestamp() - ahead) if risk.kind == "leases"
     ]
+    assert ("unknown age" in message) == bool(ahead)
 
 
 @pytest.mark.parametrize(("version", "result"), [("1.21.0", "passed"), ("1.22.0", "not checked")])

@@ -64,7 +64,8 @@ def recorded(**dependencies: Any) -> dict[str, Any]:
         ({"taken_at": "2026-11-25T02:00:00Z"}, {}, "in the future", False),
         ({"key_counts": {"audit": 1}}, {}, "no manifest lists them", False),
         ({"passport": {"plugins": ["secret/x"]}}, {}, "external plugins secret/x", False),
-        ({"passport": {"leases": {"db": 9, "auth/token": 1}}}, {}, "db: unknown of 9.", True),
+        ({"passport": {"leases": {"db": 9, "auth/token": 1}}}, {}, "db: unknown of 9.", False),
+        ({"passport": {"leases": {"db": 3}}, **recorded(lease_expiry={"db": [NOW * 2] * 3})}, {}, "db: 0 of 3", False),
         (
             {"passport": {"leases": {"db": 8}}, **recorded(lease_expiry={"db": [NOW, NOW * 2]})},
             {},

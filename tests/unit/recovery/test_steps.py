@@ -35,7 +35,8 @@ RESTORED = SimpleNamespace(cluster_id="restored", seconds={}, leader=URL)
 
 
 def found(address=None):
-    return Mock(unreachable=[], warnings=[], to_dict=lambda: {**CHOSEN, "manifest": {"node": address}})
+    nothing = {"unreachable": [], "warnings": [], "alternatives": [], "manifest": None, "tampering": ""}
+    return Mock(**nothing, to_dict=lambda: {**CHOSEN, "manifest": {"node": address}})
 
 
 def choose(context, monkeypatch, address):

@@ -51,7 +51,7 @@ class Settings:
         failover_to: the site that a failover makes active. See `for_failover`.
         lock_id: ID of the locks on the nodes. By default, the journal has it.
         ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
-        typed_key_shares, typed_age_identity, typed_token: the operator's answers to the prompts. None until the prompt.
+        typed_confirmation and the other ``typed_`` options: the answers to the prompts. None until the prompt.
     """
 
     directory: str
@@ -105,6 +105,7 @@ class Settings:
     ask_token: bool = False
     typed_confirmation: str | None = None
     typed_token: str | None = None
+    typed_lease_answer: str | None = None
     typed_key_shares: str | None = None
     typed_age_identity: str | None = None
     versions: dict[str, str] = field(default_factory=dict)

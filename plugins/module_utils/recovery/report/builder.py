@@ -131,5 +131,7 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
     node_problems = [f"Found before the restore: {message}" for message in journal.get("node_problems") or []]
     if journal.get("generate_root_enabled"):
         node_problems.append("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
+    if tampering := (journal.get("chosen") or {}).get("tampering"):
+        node_problems.append(tampering)
     node_problems += (journal.get("failover") or {}).get("actions", ())
     return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]

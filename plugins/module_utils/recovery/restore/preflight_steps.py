@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from datetime import datetime, timezone
 from pathlib import Path
@@ -18,10 +19,12 @@ from ...base.files import explain
 from ...base.module_options import empty_options
 from ...base.paths import make_directory
 from ...base.redaction import hide_url
+from ...base.text import escape_line
 from ...node.origin_query import query_nodes
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest, known_dependencies
 from ...stores import open_store
+from ...stores.base import Store
 from ...stores.options import STORES_SPEC
 from ...vault.addresses import spelled_as
 from ...vault.cluster import read_cluster
@@ -31,6 +34,7 @@ from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes, read_ca
 from ..engine.pod_locks import check_pods
 from ..engine.run import Operation
+from .choice import choose_in_stores, require_one_cluster
 from .host_steps import refuse_without_restart
 from .identity import identify
 from .nodes import needs_restart, stopped_nodes
@@ -52,6 +56,8 @@ def choose(context: Context) -> None:
         context.warn(f"Skipped a store, which may have a newer snapshot. {store['problem']}")
     for warning in found.warnings:
         context.warn(warning)
+    if found.tampering:
+        context.warn(found.tampering)
     chosen = context.clean(found.to_dict())
     manifest = chosen.get("manifest") or Manifest()
     context.journal.get(RestoreRun).origin_urls = _list_origin_urls(context, manifest.get("node") or "")
@@ -87,16 +93,19 @@ def _fetch(context: Context) -> FetchResult:
     except OSError as error:
         raise FileError(f"Cannot create {downloads}: {explain(error)}.") from error
     stores, now = [open_store(store) for store in settings.stores], datetime.now(timezone.utc)
-    return fetch(
-        stores, settings.snapshot, downloads, settings.snapshot_candidates, now, check_mode, settings.seal or None
-    )
+    candidates = settings.snapshot_candidates
+
+    def fetch_from(sources: Sequence[Store]) -> FetchResult:
+        return fetch(sources, settings.snapshot, downloads, candidates, now, check_mode, settings.seal or None)
+
+    return choose_in_stores(stores, candidates, fetch_from)
 
 
 def _find(context: Context) -> FetchResult:
     settings = context.settings
-    return find(
-        Path(settings.snapshot), settings.snapshot_candidates, datetime.now(timezone.utc), settings.seal or None
-    )
+    candidates = settings.snapshot_candidates
+    found = find(Path(settings.snapshot), candidates, datetime.now(timezone.utc), settings.seal or None)
+    return require_one_cluster(found, candidates)
 
 
 def _read_product(context: Context) -> str | None:
@@ -235,7 +244,10 @@ def note_origin(context: Context) -> None:
 
 
 def check_risks(context: Context) -> None:
-    """Fail if the key shares are too few, or if the snapshot has a risk that the operator has not accepted."""
+    """Fail if the key shares are too few, or if the snapshot has a risk that the operator has not accepted.
+
+    If the leases are the only such risk, the next step asks the operator.
+    """
     settings = context.settings
     _count_key_shares(context)
     checks = _list_node_checks(context)
@@ -246,10 +258,21 @@ def check_risks(context: Context) -> None:
     risks = assess(context.state["chosen"], clients, checks, settings.shares, restored=is_restored)
     summary = context.clean(summarize(risks, settings.accepted_risks))
     context.say(summary["notes"])
-    if summary["problem"]:
+    stopping = [risk for risk in risks if risk.stops and risk.kind not in settings.accepted_risks]
+    if [risk.kind for risk in stopping] == ["leases"] and not context.run.check_mode:
+        context.say(context.clean([escape_line(stopping[0].message)]))
+        context.journal.get(RestoreRun).lease_refusal = summary["problem"]
+    elif summary["problem"]:
         raise RecoveryError(summary["problem"])
     remaining = context.clean([risk.message for risk in risks if risk.remains])
     context.save({"risks": summary["risks"], "node_problems": remaining})
+
+
+def check_lease_answer(context: Context) -> None:
+    """Fail unless the operator has accepted the revocations. Without a terminal, the answer is empty."""
+    answer = context.settings.typed_lease_answer or ""
+    if answer.strip().lower() != "yes":
+        raise RecoveryError(context.journal.get(RestoreRun).lease_refusal)
 
 
 def _count_key_shares(context: Context) -> None:

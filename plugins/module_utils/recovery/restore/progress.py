@@ -65,6 +65,7 @@ class RestoreRun(Stored):
         reports: answers to the operation ``inspect``, by host.
         controls: whether the playbook can stop and start every node on its own.
         is_half_initialized: the log of the first node shows that its initialization was interrupted.
+        lease_refusal: the error if the operator does not accept that leases are revoked. Empty without that question.
         safety_key_generation: identifies the keys of the cluster that is replaced.
         root_accessor: accessor of the generated root token that has sent the snapshot to that cluster.
         fault: what is wrong with a node after the restore, until a step has repaired it.
@@ -77,6 +78,7 @@ class RestoreRun(Stored):
     controls: bool = False
     is_half_initialized: bool = False
     plan: RestorePlan = field(default_factory=RestorePlan)
+    lease_refusal: str = ""
     safety_key_generation: str | None = None
     root_accessor: str = ""
     fault: NeedsRestart | HungNodes | LockedOutNodes | None = None

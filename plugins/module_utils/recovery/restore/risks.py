@@ -240,8 +240,7 @@ def _check_leases(passport: Passport, expiry: Mapping[str, Any], taken_at: int, 
         estimates.append(f"{path}: {estimate} of {count}")
     if leases:
         # A lease also ends when the token that created it expires, and the manifest does not record token expiry times.
-        # So a snapshot older than LEASE_MARGIN stops the recovery even if no lease is known to be expired.
-        # A date in the future also stops the recovery, because the age is then unknown.
+        # So the warning is needed even if no lease is known to be expired.
         age = (
             f"is {duration(max(0, now - taken_at))} old" if 0 < taken_at <= now + LEASE_MARGIN else "has an unknown age"
         )
@@ -252,7 +251,7 @@ def _check_leases(passport: Passport, expiry: Mapping[str, Any], taken_at: int, 
             f"still uses the credentials. Leases that are expired or about to expire: {'; '.join(estimates)}. To keep "
             "the credentials valid, block the nodes' access to the databases and other target systems first "
             "(on every node: ip rule add to ADDRESS dport PORT prohibit).",
-            any_expired or abs(now - taken_at) > LEASE_MARGIN,
+            any_expired,
         )
 
 
@@ -265,17 +264,20 @@ def _check_static_roles(dependencies: Mapping[str, Any]) -> Iterator[Risk]:
         )
 
 
+def find_login_problem(login: Mapping[str, Any], now: float) -> str:
+    """Return why the ``recovery_login`` of a manifest cannot work, as the end of a sentence about it, or ""."""
+    if not login["secret_ids"]:
+        return "has no secret ID in this snapshot"
+    if 0 < login["last_expiry"] < now:
+        return f"has no valid secret ID in this snapshot: the last one expired at {format_time(login['last_expiry'])}"
+    return ""
+
+
 def _check_access(passport: Passport, dependencies: Mapping[str, Any], now: float) -> Iterator[Risk]:
     login = dependencies["recovery_login"]
     if login["role"]:
-        if not login["secret_ids"]:
-            state = "has no secret ID in this snapshot"
-        elif 0 < login["last_expiry"] < now:
-            state = (
-                f"has no valid secret ID in this snapshot: the last one expired at {format_time(login['last_expiry'])}"
-            )
-        else:
-            state = f"accepts only secret IDs issued at or before {format_time(login['newest_created'])}"
+        limit = f"accepts only secret IDs issued at or before {format_time(login['newest_created'])}"
+        state = find_login_problem(login, now) or limit
         yield Risk("login", f"The AppRole {login['role']} {state}.")
     quotas = [
         f"{item['path'] or 'all paths'}: {item['rate']} per {item['interval']} s" for item in dependencies["quotas"]

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from ..common import canary_steps, end_steps, prompts, redundancy_steps
-from ..engine.step import BaseStep, OnHosts, Work
+from ..engine.step import BaseStep, OnHosts, Prompt, Work
 from . import data_steps, host_steps, preflight_steps, verify_steps
 
 TITLES = {
@@ -50,6 +50,10 @@ class Step(BaseStep):
         2, preflight_steps.note_origin, OnHosts("Query the source cluster again", preflight_steps.request_origin)
     )
     CHECK_RISKS = Work(2, preflight_steps.check_risks)
+    ASK_LEASES = Work(2, preflight_steps.check_lease_answer, Prompt(lambda settings: settings.typed_lease_answer))
+    QUERY_ORIGIN_AGAIN = Work(
+        2, preflight_steps.note_origin, OnHosts("Query the source cluster again", preflight_steps.request_origin)
+    )
     SET_ASIDE = Work(
         2, host_steps.note_set_aside, OnHosts("Set the data of the interrupted run aside", host_steps.request_set_aside)
     )
