@@ -122,36 +122,74 @@
       become: true
       when: inventory_hostname in __vault_protect_plan.site_records
 
-    - name: Install the CA certificates
-      become: true
-      when: __vault_protect_agent | length > 0 or __vault_protect_test | length > 0
-      block:
-        - name: Create the directory of the agent's configuration
-          ansible.builtin.file:
-            path: /etc/custodes
-            state: directory
-            owner: root
-            group: root
-            mode: "0755"
-
-        - name: Write the CA certificates and the list of stores
-          ansible.builtin.copy:
-            content: "{{ item.value }}"
-            dest: "{{ item.key }}"
-            owner: root
-            group: root
-            mode: "0644"
-          loop: "{{ __vault_protect_jobs | map(attribute='files', default={}) | combine | dict2items }}"
-          loop_control:
-            label: "{{ item.key }}"
-
-    - name: Install the agent, and take a snapshot that contains the logins
-      ansible.builtin.include_role:
-        name: custodes.security_dr.vault_snapshot
-        apply: {become: true}
+    - name: Change the agents, and roll back all of them if one fails
       vars:
-        __vault_snapshot_is_requested: "{{ __vault_protect_plan.needs_snapshot }}"
-      when: __vault_protect_agent | length > 0
+        __vault_protect_saved: /run/custodes-previous-agent.tar
+        __vault_protect_can_roll_back: >-
+          {{ not ansible_check_mode and __vault_protect_agent | length > 0 and __vault_protect_inspection.host.configs.snapshot | default({}) | length > 0 }}
+      block:
+        # The role may replace the secret ID and destroy the previous one, so that file must stay as it is.
+        - name: Save the configuration of the installed agent
+          ansible.builtin.shell:
+            cmd: umask 077 && tar --create --file={{ __vault_protect_saved }} --exclude=vault-secret-id etc/custodes etc/systemd/system/custodes-*
+            chdir: /
+          become: true
+          changed_when: false
+          register: __vault_protect_saving
+          when: __vault_protect_can_roll_back
+
+        - name: Install the CA certificates
+          become: true
+          when: __vault_protect_agent | length > 0 or __vault_protect_test | length > 0
+          block:
+            - name: Create the directory of the agent's configuration
+              ansible.builtin.file:
+                path: /etc/custodes
+                state: directory
+                owner: root
+                group: root
+                mode: "0755"
+
+            - name: Write the CA certificates and the list of stores
+              ansible.builtin.copy:
+                content: "{{ item.value }}"
+                dest: "{{ item.key }}"
+                owner: root
+                group: root
+                mode: "0644"
+              loop: "{{ __vault_protect_jobs | map(attribute='files', default={}) | combine | dict2items }}"
+              loop_control:
+                label: "{{ item.key }}"
+
+        - name: Install the agent, and take a snapshot that contains the logins
+          ansible.builtin.include_role:
+            name: custodes.security_dr.vault_snapshot
+            apply: {become: true}
+          vars:
+            __vault_snapshot_is_requested: "{{ __vault_protect_plan.needs_snapshot }}"
+          when: __vault_protect_agent | length > 0
+      rescue:
+        - name: Restore the previous configuration of the agent  # noqa: command-instead-of-module
+          ansible.builtin.shell:
+            cmd: tar --extract --preserve-permissions --file={{ __vault_protect_saved }} && systemctl daemon-reload
+            chdir: /
+          become: true
+          changed_when: true
+          when: __vault_protect_saving.rc | default(1) == 0
+
+        - name: Fail after the rollback
+          ansible.builtin.fail:
+            msg: >-
+              Cannot set up the snapshots: see the error above. Each agent that was installed before has its previous configuration
+              again, and the kit was not changed. Fix the cause, and run the playbook again.
+      always:
+        - name: Remove the saved configuration
+          ansible.builtin.file:
+            path: "{{ __vault_protect_saved }}"
+            state: absent
+          become: true
+          changed_when: false
+          when: __vault_protect_can_roll_back
 
     - name: Write the CronJob, and take a snapshot that contains the logins
       ansible.builtin.include_tasks:

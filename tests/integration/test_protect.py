@@ -21,7 +21,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultPermissionError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access, plan, proof, storage
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
+    access,
+    buckets,
+    plan,
+    proof,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import inspect_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.names import CANARY, MARK
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host, find_nodes
@@ -347,11 +352,11 @@ def test_the_default_encryption_is_never_the_seal_key(lab, default_key, seal_key
     rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": default_key}}
     if default_key:
         moto.s3().put_bucket_encryption(Bucket=store["bucket"], ServerSideEncryptionConfiguration={"Rules": [rule]})
-    completed = storage.complete_bucket(store, seal_key, is_new=True)
+    completed = buckets.prepare_bucket(store, seal_key, [], len)
     assert (completed["region"], completed.get("kms_key_id")) == (moto.region, chosen)
     assert completed["server_side_encryption"] == ("aws:kms" if chosen else "AES256")
     with pytest.raises(ProtectionError, match="seal key"):
-        storage.complete_bucket({**store, "kms_key_id": "arn:aws:kms:r:1:key/seal"}, "seal", is_new=True)
+        buckets.prepare_bucket({**store, "kms_key_id": "arn:aws:kms:r:1:key/seal"}, "seal", [], len)
 
 
 def describe_bucket(server):
@@ -366,12 +371,12 @@ def test_a_real_s3_server_without_a_kms_accepts_the_chosen_options(tmp_path):
     server.start()
     try:
         options = describe_bucket(server)
-        store = open_store(storage.complete_bucket(options, "", is_new=True))
+        store = open_store(buckets.prepare_bucket(options, "", [], len))
         with store.writer("a-20260101T000000Z.snap") as writer:
             writer.write(b"data")
         assert store.check_protection("a-20260101T000000Z.snap") == []
         with pytest.raises(CustodesError, match="403"):
-            storage.complete_bucket({**options, "secret_key": "wrong-secret"}, "", is_new=True)
+            buckets.prepare_bucket({**options, "secret_key": "wrong-secret"}, "", [], len)
     finally:
         server.kill()
 

@@ -35,6 +35,7 @@ REVIEWED_PATHS = {
         "/bin/sleep",
         "__alertmanager_routes_drop_in",
         "__trust_store_marker",
+        "__vault_protect_saved",
         "__vault_server_program",
         "__vault_snapshot_config_file",
         "__vault_snapshot_credentials_directory",

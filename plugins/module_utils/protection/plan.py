@@ -23,7 +23,7 @@ from ..vault.failures import check_raft
 from ..vault.health import NodeHealth, read_health
 from ..vault.key_shares import parse_key_shares
 from ..vault.products import OPENBAO
-from . import access, agents, cronjob, proof, storage
+from . import access, agents, buckets, cronjob, proof, storage
 from .assessment_fixes import format_span
 from .history import History, read_history
 from .kit_content import Content, Request
@@ -281,7 +281,12 @@ class Preparation:
 
     def _check_store(self, store: Options) -> Options:
         label, hosts = storage.get_label(store), self.site.agents
-        in_use = [one for host in hosts for one in (*agents.list_installed(host), *agents.list_own_stores(host))]
+        in_use = [
+            storage.for_controller(agents.resolve(host, one))
+            for host in hosts
+            for one in (*agents.list_installed(host), *agents.list_own_stores(host))
+            if storage.find_same(store, [one])
+        ]
         if store["type"] == "filesystem":
             storage.check_directory(store)
             self._notes.append(
@@ -290,12 +295,9 @@ class Preparation:
             )
         elif store["type"] == "s3":
             seal_key = self._seal_options.get("kms_key_id", "?") if self._seal == "awskms" else ""
-            try:
-                store = storage.complete_bucket(store, seal_key, is_new=not storage.find_same(store, in_use))
-            finally:
-                # Also after a refusal, because this policy may be its remedy.
-                if not store.get("endpoint_url"):
-                    self.site.say(f"The agent needs this IAM policy for {label}:\n{storage.format_iam_policy(store)}")
+            store = buckets.prepare_bucket(store, seal_key, in_use, self.site.say)
+        else:
+            buckets.check_lock(store)
         opened = open_store(store)
         if storage.has_credentials(store):
             try:

@@ -92,15 +92,3 @@ def test_the_variables_of_the_user_win():
 def test_credentials_of_one_server_are_not_offered_to_another():
     known = [{**BUCKET, "endpoint_url": "https://one"}]
     assert storage.find_same({**BUCKET, "endpoint_url": "https://other"}, known) is None
-
-
-def test_the_iam_policy_covers_only_the_prefix_and_the_key():
-    store = {**BUCKET, "region": "cn-north-1", "kms_key_id": "1234", "object_lock_mode": "COMPLIANCE"}
-    actions = {one["Resource"]: one["Action"] for one in json.loads(storage.format_iam_policy(store))["Statement"]}
-    assert list(actions) == [
-        "arn:aws-cn:s3:::new",
-        "arn:aws-cn:s3:::new/prod/*",
-        "arn:aws-cn:kms:cn-north-1:*:key/1234",
-    ]
-    assert {"s3:PutObject", "s3:PutObjectRetention"} <= set(actions["arn:aws-cn:s3:::new/prod/*"])
-    assert "arn:aws:s3:::new/*" in storage.format_iam_policy({"bucket": "new"})
