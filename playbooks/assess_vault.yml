@@ -9,7 +9,9 @@
 #
 # vault_store  Snapshot store, or a list of stores. The snapshots may be from other tools.
 # vault_escrow_stores  Stores with escrow snapshots, if these are not in the folder `escrow` of vault_store.
-# vault_rpo  Maximum age of the newest snapshot, such as 30m. Default: 26h.
+# vault_rpo  Maximum age of the newest snapshot, such as 30m. Default: that of the backup that wrote it, or else 26h.
+# vault_assess_region  Region or site of the cluster. Default: the option vault_region of a store, or the region in AWS host names.
+# vault_assess_seal_region  Region or site of the key of an auto-unseal. Default: the region in the ID of an AWS or Google key.
 # vault_assess_vault  Connection and login options, as in the Vault modules. By default, VAULT_ADDR and your token.
 # vault_assess_directory  Directory for vault-assessment.html and vault-assessment.json. Default: the working directory.
 # vault_assess_fail_on  Set to `fails` or `unknown` to fail the run on that verdict, for CI. Default: never.

@@ -43,9 +43,9 @@
         reports_change: true
       when: lab_extra
 
-    - name: Protect the cluster
+    - name: Protect the cluster with the command that the assessment has printed
       lab_type:
-        command: "{{ protect }}"
+        command: "{{ lab_fixes.cluster_lost }}"
         chdir: "{{ lab_home }}"
         env: "{{ lab_estate.environment }}"
         answers: "{{ lab_answers }}"

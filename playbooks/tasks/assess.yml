@@ -3,7 +3,7 @@
 #
 # __assess_vault  Connection and login options, as in the Vault modules. {} means VAULT_ADDR and the user's token.
 # __assess_stores  List of stores with their credentials, as the filter `stores` returns it. It may be empty.
-# __assess_rpo  Maximum age of the newest snapshot. Empty means 26 hours.
+# __assess_rpo  Maximum age of the newest snapshot. Empty means that of the backup.
 # __assess_directory  Directory for the page and the JSON.
 # __assess_fail_on  never, fails or unknown.
 #
@@ -12,6 +12,8 @@
   custodes.security_dr.vault_assessment_info:
     stores: "{{ __assess_stores | default(omit, true) }}"
     rpo: "{{ __assess_rpo | string | default(omit, true) }}"
+    cluster_region: "{{ vault_assess_region | default(omit) }}"
+    seal_region: "{{ vault_assess_seal_region | default(omit) }}"
     inventory: "{{ ansible_inventory_sources | select('exists') | list }}"
     sites: "{{ __vault_sites | combine(__assess_by_host) if __vault_sites is defined else omit }}"
   vars:

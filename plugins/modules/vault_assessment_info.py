@@ -27,8 +27,18 @@ options:
     required: false
   rpo:
     description:
-      - Maximum age of the newest snapshot in seconds, or a duration such as V(30m). By default, it is 26 hours.
+      - Maximum age of the newest snapshot in seconds, or a duration such as V(30m).
+      - By default, it is the objective of the backup that wrote the snapshot, or else 26 hours.
     type: raw
+  cluster_region:
+    description:
+      - Region or site of the cluster.
+      - By default, it is the option C(vault_region) of a store, or comes from AWS host names.
+    type: str
+  seal_region:
+    description:
+      - Region or site of the key of an auto-unseal. By default, it comes from the ID of a key in AWS or Google Cloud.
+    type: str
   inventory:
     description:
       - Inventory sources for the recommended commands.
@@ -69,6 +79,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 
 
@@ -78,6 +89,8 @@ def main() -> None:
         {
             "stores": {**STORES_SPEC["stores"], "required": False},
             "rpo": {"type": SECONDS},
+            "cluster_region": {"type": "str"},
+            "seal_region": {"type": "str"},
             "inventory": {"type": "list", "elements": "str", "default": []},
             "sites": {"type": "dict"},
         }
@@ -88,10 +101,9 @@ def main() -> None:
         if options["rpo"] is not None and options["rpo"] <= 0:
             raise ConfigError("Cannot use rpo: it must be longer than 0 seconds. Use a duration such as 30m.")
         stores, rpo, inventory = options["stores"] or [], options["rpo"], options["inventory"]
-        return {
-            "changed": False,
-            "assessment": assess(module.connection(), options, os.environ, stores, rpo, inventory, options["sites"]),
-        }
+        regions = Regions((options["cluster_region"] or "").strip(), (options["seal_region"] or "").strip())
+        assessment = assess(module.connection(), options, os.environ, stores, rpo, inventory, options["sites"], regions)
+        return {"changed": False, "assessment": assessment}
 
     module.run(action)
 

@@ -43,10 +43,10 @@ def back_up(admin: hvac.Client, ca_file: Path, directory: Path, **destination: A
     return report
 
 
-def rekey(admin: hvac.Client, keys: Sequence[str], is_openbao: bool) -> list[str]:
-    """Replace the unseal or recovery key shares, and return the new ones. The threshold is two of three."""
+def rekey(admin: hvac.Client, keys: Sequence[str], is_openbao: bool, shares: int = 3, threshold: int = 2) -> list[str]:
+    """Replace the unseal or recovery key shares, and return the new ones. It takes two of `keys`."""
     paths = ("sys/rotate/root", "sys/rotate/recovery") if is_openbao else ("sys/rekey", "sys/rekey-recovery-key")
     path = paths[admin.seal_status["recovery_seal"]]
-    attempt = admin.write(f"{path}/init", secret_shares=3, secret_threshold=2)
+    attempt = admin.write(f"{path}/init", secret_shares=shares, secret_threshold=threshold)
     results = [admin.write(f"{path}/update", key=key, nonce=attempt.get("data", attempt)["nonce"]) for key in keys[:2]]
     return list(results[-1].get("data", results[-1])["keys_base64"])

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import secrets
 import sys
+from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -152,3 +153,13 @@ class SeaweedFS(S3Server):
         except (BotoCoreError, ClientError):
             return False
         return True
+
+
+def steal(s3: Any, bucket: str) -> None:
+    """Do what a thief with the backup's key would do: destroy each version that allows it, and hide the others."""
+    for version in s3.list_object_versions(Bucket=bucket).get("Versions", ()):
+        key = {"Bucket": bucket, "Key": version["Key"]}
+        with suppress(ClientError):
+            s3.delete_object(**key, VersionId=version["VersionId"], BypassGovernanceRetention=True)
+        s3.put_object(**key, Body=b"Pay us.")
+        s3.delete_object(**key)

@@ -256,6 +256,7 @@ def make_origin(
     database: bool = True,
     stabilization: str = "1s",
     seal: Mapping[str, Any] | None = None,
+    shares: int = 3,
 ) -> Origin:
     """Start a cluster, seed it and take its snapshot. The caller stops it.
 
@@ -268,7 +269,7 @@ def make_origin(
         cluster.seal, cluster.auto_unseal = dict(seal), True
         cluster.configure(seal=seal)
         cluster.wipe_and_start()
-    cluster.initialize(wait_voters=False)
+    cluster.initialize(shares=shares, threshold=min(shares, 2), wait_voters=False)
     cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time=stabilization)
     if wait_voters:
         cluster.wait_voters()

@@ -257,9 +257,10 @@ class VaultCluster:
         that, the cluster does not tolerate the loss of a node.
         """
         kind = "recovery" if self.auto_unseal else "secret"
-        response = self.nodes[0].client().sys.initialize(**{f"{kind}_shares": shares, f"{kind}_threshold": threshold})
+        numbers = {f"{kind}_shares": shares, f"{kind}_threshold": threshold}
+        response = self.nodes[0].client().adapter.put("/v1/sys/init", json=numbers)
         self.root_token = response["root_token"]
-        self.keys = response["recovery_keys" if self.auto_unseal else "keys"]
+        self.keys = response.get("recovery_keys" if self.auto_unseal else "keys") or []
         self.threshold = threshold
         write_private(self.root_token_file, self.root_token.encode())
         if not self.auto_unseal:

@@ -13,3 +13,5 @@ all:
       key shares: "{{ lab_estate.shares | join(' ') }}"
     lab_verdicts: >-
       {{ (lookup('ansible.builtin.file', lab_home ~ '/vault-assessment.json') | from_json).disasters | items2dict(key_name='id', value_name='verdict') }}
+    lab_fixes: >-
+      {{ (lookup('ansible.builtin.file', lab_home ~ '/vault-assessment.json') | from_json).disasters | items2dict(key_name='id', value_name='fix') }}

@@ -38,4 +38,6 @@
   ansible.builtin.import_tasks: lose_and_recover.yml
   vars:
     kit: auto-kit
+    # The bucket has versions, but this store sets no lock.
+    stolen: unknown
     answers: {}

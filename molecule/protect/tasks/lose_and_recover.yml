@@ -1,5 +1,6 @@
 ---
 # Recovers from the directory `kit`. The recovery may ask for the kit's password, and for `answers`.
+# `stolen` is the verdict for stolen credentials.
 - name: Verify the verdicts with which protect_vault has ended, and that a restore has proven the snapshot
   ansible.builtin.assert:
     that:
@@ -7,8 +8,7 @@
       - lab_verdicts.cluster_lost == 'survives'
       - lab_verdicts.secret_deleted == 'survives'
       - lab_verdicts.no_login == 'survives'
-      # The bucket has no object lock.
-      - lab_verdicts.credentials_stolen == 'fails'
+      - lab_verdicts.credentials_stolen == stolen
       - disasters | selectattr('id', 'eq', 'cluster_lost') | map(attribute='fix') == ['']
     fail_msg: "{{ disasters | to_nice_yaml }}"
   vars:

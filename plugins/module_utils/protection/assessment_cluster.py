@@ -15,12 +15,22 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from ..backup.dependencies import read_login
-from ..base.errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
+from ..backup.download import SNAPSHOT_API
+from ..base.errors import (
+    SnapshotError,
+    VaultApiError,
+    VaultAuthError,
+    VaultConfigError,
+    VaultError,
+    VaultPermissionError,
+)
 from ..base.untrusted import sanitize
 from ..pki import chain
 from ..pki.certificates import is_signed_by
 from ..pki.endpoints import Endpoint, fetch_peer_chain
-from ..vault import auth
+from ..snapshot.archive import SnapshotReader
+from ..snapshot.passport import Passport
+from ..vault import auth, generate_root
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.health import NodeHealth, read_health
@@ -30,11 +40,18 @@ from .assessment_facts import Certificate, Cluster, Login, Mount, Unknown, Voter
 from .assessment_raft import AUTOPILOT, read_voters
 
 RECOVERY_ROLE = names.get_role_path(names.RECOVERY)
+_FIRST_BYTE_SECONDS = 120.0
 _Fact = TypeVar("_Fact")
 
 
-def observe_cluster(connection: Connection, options: Mapping[str, Any], environ: Mapping[str, str]) -> Cluster:
-    """Return the facts. `options` are the login options, and a token is optional. Raises VaultConfigError for them."""
+def observe_cluster(
+    connection: Connection, options: Mapping[str, Any], environ: Mapping[str, str], *, needs_keys: bool
+) -> Cluster:
+    """Return the facts. `options` are the login options, and a token is optional. Raises VaultConfigError for them.
+
+    Args:
+        needs_keys: whether to read the start of a snapshot, for which the leader scans its database.
+    """
     auth.validate(options, environ, required=False)
     client = VaultClient(connection)
     try:
@@ -47,7 +64,7 @@ def observe_cluster(connection: Connection, options: Mapping[str, Any], environ:
     if not cluster.problem:
         cluster = replace(cluster, generates_root=_generates_root(client))
         try:
-            cluster = _read_with_login(cluster, client, health.raft_applied_index or 0, options, environ)
+            cluster = _read_with_login(cluster, client, health.raft_applied_index or 0, options, environ, needs_keys)
         finally:
             client.logout()
         leader = health.leader_address or connection.url
@@ -84,11 +101,17 @@ def _describe(health: NodeHealth) -> Cluster:
         mounts=unknown,
         login=unknown,
         generates_root=unknown,
+        keys=unknown if problem else Unknown("The keys were not read."),
     )
 
 
 def _read_with_login(
-    cluster: Cluster, client: VaultClient, index: int, options: Mapping[str, Any], environ: Mapping[str, str]
+    cluster: Cluster,
+    client: VaultClient,
+    index: int,
+    options: Mapping[str, Any],
+    environ: Mapping[str, str],
+    needs_keys: bool,
 ) -> Cluster:
     no_login = "There is no token."
     if (options.get("auth_method") or "token") != "token" or auth.find_token(options, environ):
@@ -106,7 +129,7 @@ def _read_with_login(
             return Unknown("Permission denied.", permission)
         except VaultAuthError:
             return Unknown("The token is not valid.", permission)
-        except VaultError as error:
+        except (VaultError, SnapshotError) as error:
             return Unknown(str(error))
         except LookupError as error:
             return Unknown(f"A response lacks the field {error}.")
@@ -114,6 +137,8 @@ def _read_with_login(
     login_permission = f"list on {RECOVERY_ROLE}/secret-id, update on {RECOVERY_ROLE}/secret-id-accessor/lookup"
     mounts = read(_read_mounts, "read on sys/mounts, read on sys/auth")
     lacks_mount = not isinstance(mounts, Unknown) and all(one.path != f"auth/{names.AUTH_MOUNT}/" for one in mounts)
+    if needs_keys and cluster.storage in ("", "raft"):
+        cluster = replace(cluster, keys=read(lambda _survey: _read_keys(client), f"read on {SNAPSHOT_API}"))
     return replace(
         cluster,
         voters=read(lambda survey: read_voters(survey.read, index), f"read on {AUTOPILOT}"),
@@ -121,6 +146,13 @@ def _read_with_login(
         lacks_audit_device=read(lambda survey: not survey.read("sys/audit"), "read and sudo on sys/audit"),
         login=Login() if lacks_mount else read(_read_recovery_login, login_permission),
     )
+
+
+def _read_keys(client: VaultClient) -> Passport:
+    """Only a snapshot shows the ID of the seal key, and a rekey that keeps the number of shares."""
+    leader = VaultClient(replace(client.connection, namespace=None), client.token).for_leader()
+    with leader.download(SNAPSHOT_API, _FIRST_BYTE_SECONDS) as chunks:
+        return SnapshotReader().read_keys(chunks)
 
 
 def _read_mounts(survey: Survey) -> list[Mount]:
@@ -140,11 +172,10 @@ def _read_recovery_login(survey: Survey) -> Login:
 def _generates_root(client: VaultClient) -> bool | Unknown:
     """Read the status of the root token generation without a token. The server's configuration decides this."""
     try:
-        client.request("GET", "sys/generate-root/attempt")
+        is_allowed = generate_root.is_allowed(client)
     except VaultError as error:
-        is_refused = isinstance(error, (VaultPermissionError, VaultAuthError)) or getattr(error, "status", 0) == 405
-        return False if is_refused else Unknown(str(error))
-    return True
+        return Unknown(str(error))
+    return Unknown("The server does not say whether it generates root tokens.") if is_allowed is None else is_allowed
 
 
 def _bracket(host: str) -> str:

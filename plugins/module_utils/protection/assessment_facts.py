@@ -9,6 +9,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from ..snapshot.manifest import Manifest
+from ..snapshot.passport import Passport
+
 
 @dataclass(frozen=True)
 class Unknown:
@@ -86,11 +89,10 @@ class Voters(NamedTuple):
 
 
 class Mount(NamedTuple):
-    """A secrets engine or an auth method. Its UUID is part of the names of its entries in a snapshot."""
+    """A secrets engine or an auth method."""
 
     path: str
     type: str
-    uuid: str = ""
 
 
 class Login(NamedTuple):
@@ -120,7 +122,8 @@ class Cluster:
         seal: ``shamir``, the type of the auto-unseal, or ``auto`` if the server does not report that type.
         threshold, shares: numbers of unseal or recovery key shares.
         login: the recovery login of protect_vault. Its role is empty if it does not exist.
-        generates_root: whether key shares alone can generate a root token.
+        generates_root: whether the server generates a root token for key shares without a token.
+        keys: the passport that a snapshot of today would have, as far as it describes the keys.
         is_local: whether the assessment runs on a node of the cluster.
     """
 
@@ -130,6 +133,7 @@ class Cluster:
     mounts: Sequence[Mount] | Unknown
     login: Login | Unknown
     generates_root: bool | Unknown
+    keys: Passport | Unknown
     problem: str = ""
     name: str = ""
     id: str = ""
@@ -145,24 +149,39 @@ class Cluster:
 
 @dataclass(frozen=True)
 class Snapshot:
-    """The newest snapshot in a store that is not known to be damaged or to belong to another cluster.
+    """The snapshot that a recovery of ``latest`` chooses in a store.
 
     Attributes:
-        doubt: the reason why a recovery from this snapshot is not certain to work.
-        was_read: whether the assessment verified the content. Otherwise, only the backup did.
-        key_id: ID of the seal key.
-        login: the recovery login in the snapshot, if the manifest records it.
-        restored_at: time of the last restore test in this store if it passed, otherwise 0.
+        manifest: empty if the snapshot has none.
+        was_read: whether the assessment verified the content.
+        doubt: the reason why the content is not known to be restorable.
+        proven_at: time at which a snapshot with these keys was last restored, or 0.
+        newer: name of a newer snapshot that the recovery passes over because it has no manifest.
+        tampering: see `FetchResult`.
     """
 
     name: str
     taken_at: float
-    doubt: Unknown | None = None
+    passport: Passport
+    manifest: Manifest
     was_read: bool = False
-    is_escrow: bool = False
-    key_id: str = ""
-    login: Login | None = None
-    restored_at: float = 0
+    doubt: Unknown | None = None
+    proven_at: float = 0
+    newer: str = ""
+    tampering: str = ""
+
+    @property
+    def is_escrow(self) -> bool:
+        """Whether the recovery key shares unseal it."""
+        return bool(self.manifest.get("escrow_of"))
+
+
+@dataclass(frozen=True)
+class NoSnapshot:
+    """A recovery of ``latest`` would stop with this error. If `is_mixed`, several clusters share the store."""
+
+    reason: str
+    is_mixed: bool = False
 
 
 class Lock(NamedTuple):
@@ -172,12 +191,23 @@ class Lock(NamedTuple):
         mode: ``COMPLIANCE``, ``GOVERNANCE``, or empty if the snapshot is not locked.
         is_versioned: whether the store may keep a deleted object.
         is_available: whether the store accepts a lock for a new snapshot.
+        is_protected: whether a policy of the bucket or the container protects every object, see `SdkStore`.
+        versions: the reason why a recovery may not get a snapshot back that a newer version hides, if any.
     """
 
     mode: str = ""
     until: float = 0
     is_versioned: bool = False
     is_available: bool = False
+    is_protected: bool = False
+    versions: Unknown | None = None
+
+
+class Regions(NamedTuple):
+    """The names that the user has given to the places of the cluster and of its seal's key. Each may be empty."""
+
+    cluster: str = ""
+    seal: str = ""
 
 
 @dataclass(frozen=True)
@@ -186,14 +216,13 @@ class Backups:
 
     Attributes:
         options: the options of the store that a command line may show.
-        snapshot: None if the store has no usable snapshot of this cluster.
         rejected: the reasons why newer snapshots do not count.
         shares_account: whether the bucket is in the AWS account of the seal key.
     """
 
     label: str
     options: Mapping[str, Any]
-    snapshot: Snapshot | Unknown | None
+    snapshot: Snapshot | NoSnapshot | Unknown
     rejected: Sequence[str] = ()
     lock: Lock | Unknown = field(default_factory=Lock)
     region: str = ""

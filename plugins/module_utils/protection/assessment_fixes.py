@@ -9,17 +9,18 @@ import json
 import re
 import shlex
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Any
 from urllib.parse import quote
 
 from ..vault.products import OPENBAO
-from .assessment_facts import Backups, Cluster, Lock
-from .assessment_stores import KEY_ARN, locate_escrow
+from .assessment_facts import Backups, Cluster, Lock, Regions
+from .assessment_places import KEY_ARN, PORTABLE_SEALS, Places
+from .assessment_stores import locate_escrow
 
 COLLECTION = "custodes.security_dr"
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}
-PLACEHOLDER = re.compile(r"\b(?:BUCKET|NEW_NODE|PROFILE|(?:STORE|CLUSTER)_REGION|SEAL\.yml|MIGRATION\.hcl)\b")
+PLACEHOLDER = re.compile(r"\b(?:BUCKET|NEW_NODE|PROFILE|(?:STORE|CLUSTER|SEAL)_REGION|SEAL\.yml|MIGRATION\.hcl)\b")
 """The words that stand for a value that the assessment was not given."""
 _SCHEMES = {"s3": "s3", "gcs": "gs", "azure": "az"}
 
@@ -57,17 +58,23 @@ class Fixes:
     Attributes:
         store: options of the first store, or None.
         inventory: the inventory files of this run.
-        rpo: the objective in seconds if the user has set one.
+        rpo: the objective in seconds if the user or the backup has set one.
     """
 
     cluster: Cluster
     store: Mapping[str, Any] | None
     inventory: Sequence[str] = ()
     rpo: float | None = None
+    regions: Regions = field(default_factory=Regions)
 
     @property
     def _new_store(self) -> dict[str, Any]:
         return {"type": "s3", "bucket": "BUCKET", "prefix": re.sub(r"[^\w-]", "", self.cluster.name) or "vault"}
+
+    @property
+    def _region_variables(self) -> dict[str, str]:
+        variables = {"vault_assess_region": self.regions.cluster, "vault_assess_seal_region": self.regions.seal}
+        return {name: value for name, value in variables.items() if value}
 
     @property
     def address(self) -> str:
@@ -80,12 +87,28 @@ class Fixes:
 
     def assess(self, **options: str) -> str:
         """Return the assessment with a store."""
-        return _playbooks("assess_vault", vault_store=format_store({**(self.store or self._new_store), **options}))
+        store = format_store({**(self.store or self._new_store), **options})
+        return _playbooks("assess_vault", inventory=self.inventory, vault_store=store, **self._region_variables)
+
+    def locate(self, store: Backups | None, places: Places) -> str:
+        """Return the assessment with the places that are not known. If a store cannot have one, replace that store."""
+        needs_seal = self.cluster.seal not in PORTABLE_SEALS and not places.seal
+        regions = Regions(places.site or "CLUSTER_REGION", "SEAL_REGION" if needs_seal else self.regions.seal)
+        fixes = replace(self, regions=regions)
+        if store is None:
+            return fixes.assess() if self.store else fixes.assess_sites()
+        fixes = replace(fixes, store=store.options)
+        if places.locate(store) and not places.is_on_a_node(store):
+            return fixes.assess()
+        if store.options["type"] == "s3" and not places.is_on_a_node(store):
+            return fixes.assess(region="STORE_REGION")
+        return self.protect_elsewhere()
 
     def assess_sites(self) -> str:
         """Return the assessment with the inventory."""
         variables = {"vault_store": format_store(self.store)} if self.store else {}
-        return _playbooks("assess_vault", inventory=["inventory"], **variables)
+        inventory = self.inventory or ["inventory"]
+        return _playbooks("assess_vault", inventory=inventory, **variables, **self._region_variables)
 
     def switch_to(self, site: str) -> str:
         """Return the playbook that makes the site ``A`` or ``B`` active, and the other one its standby or stopped."""
@@ -109,13 +132,15 @@ class Fixes:
         return self.protect({**self._new_store, **options})
 
     def lock(self, backups: Backups) -> str:
-        """Return the command after which new snapshots are locked."""
+        """Return the command after which new snapshots are locked, or "" if there is none."""
         options = backups.options
         if options["type"] == "filesystem":
             return self.protect_elsewhere(**LOCK)
         protect = self.protect({**options, **LOCK})
         if not isinstance(backups.lock, Lock) or backups.lock.is_available or backups.lock.mode:
             return protect
+        if options["type"] != "s3":
+            return ""
         flags = [
             f"--{name.replace('_', '-')}={options[name]}" for name in ("endpoint_url", "profile") if name in options
         ]
@@ -128,8 +153,19 @@ class Fixes:
         ]
         return " && ".join([*map(shlex.join, steps), protect])
 
+    def rekey(self, target: str = "") -> str:
+        """Return the command that starts to replace the key shares with five new ones."""
+        verb = "rotate-keys" if self.cluster.product == OPENBAO else "rekey"
+        return self.cli(f"operator {verb} -address={self.address} {target}-init -key-shares=5 -key-threshold=3")
+
+    def create_recovery_keys(self) -> str:
+        """Return the command for a cluster without recovery keys, as OpenBao's self-initialization leaves it."""
+        return self.rekey("-target=recovery ")
+
     def escrow(self, key_id: str) -> str:
-        """Return the playbooks that take a snapshot, and make an escrow snapshot of it."""
+        """Return the playbooks that take a snapshot, and make an escrow snapshot of it. That needs recovery keys."""
+        if not self.cluster.shares and not self.cluster.problem:
+            return self.create_recovery_keys()
         arn = KEY_ARN.fullmatch(key_id)
         command = _playbooks(
             "snapshot_vault",

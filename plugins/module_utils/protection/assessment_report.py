@@ -13,7 +13,7 @@ from typing import Any
 from ..base.files import new_file, write_json
 from ..base.page import Page
 from ..base.text import escape_line
-from .assessment import FAILS, SOME, SURVIVES, UNKNOWN, VERDICTS, format_age
+from .assessment_estate import FAILS, SOME, SURVIVES, UNKNOWN, VERDICTS, format_age
 from .assessment_fixes import PLACEHOLDER
 
 WIDTH = 100
@@ -27,6 +27,16 @@ def describe_risk(disaster: Mapping[str, Any]) -> str:
     if entries := disaster.get("entries_at_risk"):
         return f"{entries} {'entry' if entries == 1 else 'entries'}"
     return f"last {format_age(disaster['seconds_at_risk'])}" if risk == SOME else str(risk)
+
+
+def describe_evidence(disaster: Mapping[str, Any]) -> str:
+    """Return the keys that the way out needs, and whether a real restore has proven it. Empty if there is no way."""
+    needs = disaster.get("needs")
+    if not needs and disaster["verdict"] != SURVIVES:
+        return ""
+    keys = f"Needs {'; '.join(needs)}." if needs else "Needs no key."
+    proven_at = disaster.get("proven_at")
+    return f"{keys} Proven by a restore at {proven_at}." if proven_at else f"{keys} Not proven by a restore."
 
 
 def describe_cluster(assessment: Mapping[str, Any]) -> str:
@@ -79,6 +89,7 @@ def format_table(assessment: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     for one in assessment["disasters"]:
         yield row(one["title"], one["verdict"], describe_risk(one), fixes.get(one["fix"], "")), one["verdict"]
         yield from wrap(one["why"])
+        yield from wrap(describe_evidence(one))
     if assessment["findings"]:
         yield "\nFINDINGS", ""
     for one in assessment["findings"]:
@@ -95,7 +106,9 @@ def format_table(assessment: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
 
 def render_page(assessment: Mapping[str, Any]) -> str:
     """Return the page."""
-    page = Page(Path(__file__).with_name("assessment.html.j2"), risk=describe_risk, age=format_age)
+    page = Page(
+        Path(__file__).with_name("assessment.html.j2"), risk=describe_risk, age=format_age, evidence=describe_evidence
+    )
     return page.render(
         f"What would {assessment['cluster']['name'] or 'this cluster'} survive?",
         assessment=assessment,

@@ -10,7 +10,8 @@ from dataclasses import replace
 import pytest
 from ansible.parsing.splitter import parse_kv
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import assessment_report as report
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import Assessment
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_estate import Estate
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import (
     Backups,
     Certificate,
@@ -20,6 +21,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.as
     Lock,
     Login,
     Mount,
+    NoSnapshot,
+    Regions,
     Snapshot,
     Staged,
     Standby,
@@ -27,14 +30,24 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.as
     Voters,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_fixes import Fixes
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import get_passport
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_store
 
 NOW, HOUR, DAY = 1_800_000_000, 3600, 86400
 DENIED = Unknown("Permission denied.", "read on some/path")
 KEY = "arn:aws:kms:eu-west-1:111122223333:key/1234"
 LOGIN = Login("auth/custodes/role/recovery", 1, NOW - DAY)
+KEYS = get_passport({"passport": {"seal_type": "awskms", "key_id": KEY, "threshold": 3, "shares": 5}})
+KEYS.update(key_generation="g1", recovery_key_mark="r1", cluster_mark="c1", product="Vault", versions=["2.0.1"])
+SHAMIR_KEYS = {**KEYS, "seal_type": "shamir", "key_id": "", "key_generation": "g2"}
+MANIFEST = {"cluster_id": "id", "vault_version": "2.0.1", "dependencies": {"recovery_login": LOGIN._asdict()}}
+NOTHING = NoSnapshot("There is no snapshot.")
 CLUSTER = Cluster(
     url="https://vault.example.com:8200",
+    id="id",
+    product="Vault",
+    version="2.0.1",
+    keys=KEYS,
     seal="awskms",
     voters=Voters(["a", "b", "c"]),
     mounts=[Mount("secret/", "kv")],
@@ -45,12 +58,16 @@ CLUSTER = Cluster(
     threshold=3,
     shares=5,
 )
-SNAPSHOT = Snapshot("prod.snap", NOW - 600, was_read=True, key_id=KEY, login=LOGIN)
+SNAPSHOT = Snapshot("prod.snap", NOW - 600, KEYS, MANIFEST, was_read=True)
 BUCKET = {"type": "s3", "bucket": "backups", "prefix": "prod"}
 OWN_SERVER = {**BUCKET, "endpoint_url": "https://minio.example.com"}
 DIRECTORY = {"type": "filesystem", "path": "/backups"}
 STORE = Backups("s3://backups/prod", BUCKET, SNAPSHOT, lock=Lock("COMPLIANCE", NOW + DAY, True), region="eu-north-1")
-ESCROW = replace(STORE, label="escrow", snapshot=Snapshot("escrow.snap", NOW - 40 * DAY, is_escrow=True))
+ESCROWED = Snapshot("escrow.snap", NOW - 40 * DAY, SHAMIR_KEYS, {**MANIFEST, "escrow_of": {"index": 1}})
+ESCROW = replace(STORE, label="escrow", snapshot=ESCROWED)
+UNPLACED = {"regions": Regions()}
+IN_VIRGINIA = {"voters": Voters(["ip-10-0-0-1.ec2.internal", "ec2-1.compute-1.amazonaws.com"]), **UNPLACED}
+GOOGLE_KEY = "projects/p/locations/europe-west3/keyRings/r/cryptoKeys/k/cryptoKeyVersions/1"
 NEED_SNAPSHOTS = ("site_lost", "cluster_lost", "secret_deleted", "credentials_stolen")
 
 
@@ -62,8 +79,18 @@ def snapshot(**changes):
     return store(snapshot=replace(SNAPSHOT, **changes))
 
 
-def assess(stores=(STORE, ESCROW), rpo=None, standby=None, **changes):
-    return Assessment(replace(CLUSTER, **changes), stores, NOW, rpo, standby=standby).to_dict()
+def sealed(seal, **changes):
+    """Return the facts of a cluster and of its snapshot, which have the same keys."""
+    keys = {**KEYS, "seal_type": seal, **changes}
+    return {"seal": seal, "keys": keys, "shares": keys["shares"], "stores": snapshot(passport=keys)}
+
+
+def recorded(login):
+    return snapshot(manifest={**MANIFEST, "dependencies": {"recovery_login": login._asdict()}})
+
+
+def assess(stores=(STORE, ESCROW), rpo=None, standby=None, regions=Regions("on-premises"), **changes):  # noqa: B008
+    return conclude(Estate(replace(CLUSTER, **changes), stores, NOW, rpo, standby=standby, regions=regions))
 
 
 def row(name, **facts):
@@ -72,7 +99,57 @@ def row(name, **facts):
 
 @pytest.mark.parametrize(("seal", "needs_host"), [("awskms", True), ("shamir", False)])
 def test_an_unproven_snapshot_names_the_host_that_its_proof_needs(seal, needs_host):
-    assert ("vault_restore_test" in row("cluster_lost", seal=seal)["why"]) is needs_host
+    assert ("vault_restore_test" in row("cluster_lost", **sealed(seal))["why"]) is needs_host
+
+
+@pytest.mark.parametrize(
+    ("disaster", "facts", "words"),
+    [
+        (
+            "seal_key_lost",
+            {"keys": {**KEYS, "recovery_key_mark": "new", "shares": 7}},
+            "3 of the 5 recovery key shares",
+        ),
+        ("cluster_lost", {"keys": {**KEYS, "key_generation": "new", "key_id": "two"}}, KEY),
+        ("cluster_lost", {"stores": snapshot(taken_at=NOW - 2 * DAY, newer="cron.snap")}, "cron.snap"),
+    ],
+)
+def test_a_row_names_what_a_recovery_lacks(disaster, facts, words):
+    assert words in row(disaster, **facts)["why"]
+
+
+def test_each_row_has_its_keys_and_its_proof():
+    result = assess(stores=[*snapshot(proven_at=NOW - HOUR), ESCROW])
+    rows = {one["id"]: one for one in result["disasters"]}
+    proven = {name for name, one in rows.items() if one["proven_at"] == "2027-01-15T07:00:00Z"}
+    assert proven == {"site_lost", "cluster_lost", "secret_deleted"}
+    assert {name for name, one in rows.items() if KEY in str(one["needs"])} == {*proven, "credentials_stolen"}
+    assert rows["seal_key_lost"]["needs"] == ["3 of the 5 recovery key shares"]
+    for text in (" ".join(line.strip() for line, _verdict in report.format_table(result)), report.render_page(result)):
+        assert (text.count("2027-01-15T07:00:00Z"), text.count("Not proven")) == (3, 4)
+
+
+def test_no_row_or_fix_relies_on_recovery_keys_that_do_not_exist():
+    facts = sealed("static", threshold=0, shares=0, product="OpenBao") | {"product": "OpenBao"}
+    result = assess(**facts, generates_root=True, login=Login())
+    assert "escrow_vault_snapshot" not in json.dumps(result)
+    facts["stores"] = snapshot(passport=facts["keys"], manifest={})
+    assert row("no_login", **facts, generates_root=True, login=Login())["verdict"] == "unknown"
+
+
+@pytest.mark.parametrize(
+    ("lock", "has_fix"),
+    [
+        (Lock(is_versioned=True), False),
+        (Lock(is_versioned=True, is_available=True), True),
+        (Lock(is_versioned=True, is_available=True, is_protected=True), False),
+        (Lock("COMPLIANCE", NOW + DAY, is_versioned=True, is_available=True), False),
+    ],
+)
+def test_another_cloud_is_offered_a_lock_only_if_it_needs_one_and_can_have_one(lock, has_fix):
+    stores = store(options={"type": "gcs", "bucket": "b"}, lock=lock._replace(versions=Unknown("Not read.")))
+    found = row("credentials_stolen", stores=stores)
+    assert (found["verdict"], bool(found["fix"])) == ("unknown", has_fix)
 
 
 def test_a_protected_cluster_survives_everything():
@@ -95,7 +172,7 @@ def test_a_protected_cluster_survives_everything():
         ("node_lost", {"storage": "file"}, "fails", "all"),
         ("node_lost", {"storage": "consul"}, "unknown", "unknown"),
         *((name, {"stores": []}, "unknown", "unknown") for name in (*NEED_SNAPSHOTS, "seal_key_lost", "no_login")),
-        *((name, {"stores": store(snapshot=None)}, "fails", "all") for name in (*NEED_SNAPSHOTS, "seal_key_lost")),
+        *((name, {"stores": store(snapshot=NOTHING)}, "fails", "all") for name in (*NEED_SNAPSHOTS, "seal_key_lost")),
         *(
             (name, {"stores": store(snapshot=DENIED)}, "unknown", "unknown")
             for name in (*NEED_SNAPSHOTS, "seal_key_lost")
@@ -107,50 +184,93 @@ def test_a_protected_cluster_survives_everything():
         ("cluster_lost", {"stores": snapshot(taken_at=NOW - 27 * HOUR)}, "fails", "some"),
         ("cluster_lost", {"stores": snapshot(taken_at=NOW + HOUR)}, "unknown", "unknown"),
         ("cluster_lost", {"stores": snapshot(taken_at=0)}, "unknown", "unknown"),
-        ("cluster_lost", {"stores": [*store(snapshot=None), STORE]}, "survives", "some"),
-        ("cluster_lost", {"stores": [*store(snapshot=None), *store(snapshot=DENIED)]}, "unknown", "unknown"),
+        ("cluster_lost", {"stores": [*store(snapshot=NOTHING), STORE]}, "survives", "some"),
+        ("cluster_lost", {"stores": [*store(snapshot=NOTHING), *store(snapshot=DENIED)]}, "unknown", "unknown"),
         ("cluster_lost", {"stores": store(options=DIRECTORY)}, "survives", "some"),
         ("cluster_lost", {"stores": store(options=DIRECTORY), "is_local": True}, "unknown", "unknown"),
         ("cluster_lost", {"storage": "inmem"}, "fails", "all"),
         ("secret_deleted", {"stores": store(options=DIRECTORY), "is_local": True}, "survives", "some"),
         ("site_lost", {"stores": store(options=DIRECTORY)}, "unknown", "unknown"),
         ("site_lost", {"stores": store(options=OWN_SERVER)}, "unknown", "unknown"),
-        ("site_lost", {"stores": store(options={**OWN_SERVER, "vault_region": "a"})}, "unknown", "unknown"),
+        ("site_lost", {"stores": store(options={**OWN_SERVER, "vault_region": "a"}), **UNPLACED}, "unknown", "unknown"),
         (
             "site_lost",
-            {"stores": store(options={**OWN_SERVER, "vault_region": "a", "region": "b"})},
+            {"stores": store(options={**OWN_SERVER, "vault_region": "a", "region": "b"}), **UNPLACED},
             "survives",
             "some",
         ),
-        ("site_lost", {"stores": store(options={**BUCKET, "vault_region": "eu-north-1"})}, "fails", "all"),
+        ("site_lost", {"stores": store(options={**BUCKET, "vault_region": "eu-north-1"}), **UNPLACED}, "fails", "all"),
         (
             "site_lost",
-            {"stores": [STORE], "voters": Voters(["ip-10-0-0-1.eu-north-1.compute.internal"])},
+            {"stores": [STORE], "voters": Voters(["ip-10-0-0-1.eu-north-1.compute.internal"]), **UNPLACED},
             "fails",
             "all",
         ),
-        ("site_lost", {"stores": store(region="eu-west-1")}, "unknown", "unknown"),
-        ("site_lost", {"stores": store(options={**BUCKET, "vault_region": "eu-west-1"})}, "fails", "all"),
-        ("site_lost", {"stores": store(options={**BUCKET, "vault_region": "us-east-2"})}, "survives", "some"),
+        ("site_lost", {"stores": [STORE], **UNPLACED}, "unknown", "unknown"),
+        ("site_lost", {"stores": store(region="us-east-1"), **IN_VIRGINIA}, "fails", "all"),
+        ("site_lost", {"stores": [STORE], **IN_VIRGINIA}, "survives", "some"),
+        ("site_lost", {"stores": store(options={**OWN_SERVER, "region": "b"}), **IN_VIRGINIA}, "unknown", "unknown"),
+        (
+            "site_lost",
+            {"stores": [STORE], **IN_VIRGINIA, "url": "https://ip-1.eu-north-1.compute.internal"},
+            "unknown",
+            "unknown",
+        ),
+        ("site_lost", sealed("transit", key_id="v1"), "unknown", "unknown"),
+        ("site_lost", {**sealed("transit", key_id="v1"), "regions": Regions("a", "A")}, "fails", "all"),
+        ("site_lost", {**sealed("transit", key_id="v1"), "regions": Regions("a", "b")}, "survives", "some"),
+        ("site_lost", sealed("azurekeyvault", key_id="key/1"), "unknown", "unknown"),
+        ("site_lost", {**sealed("gcpckms", key_id=GOOGLE_KEY), "regions": Regions("europe-west3")}, "fails", "all"),
+        (
+            "site_lost",
+            {**sealed("awskms", key_id=KEY.replace("/", "/mrk-")), "regions": Regions("eu-west-1")},
+            "unknown",
+            "unknown",
+        ),
+        ("site_lost", sealed("static", key_id="one"), "survives", "some"),
+        *((name, {"keys": DENIED}, "unknown", "unknown") for name in (*NEED_SNAPSHOTS, "no_login", "seal_key_lost")),
+        *((name, {"keys": {**KEYS, "key_generation": "new"}}, "unknown", "unknown") for name in NEED_SNAPSHOTS),
+        ("seal_key_lost", {"keys": {**KEYS, "recovery_key_mark": "new"}}, "unknown", "unknown"),
+        ("seal_key_lost", {"keys": {**KEYS, "key_generation": "new"}}, "survives", "some"),
+        ("cluster_lost", {"stores": [STORE], "seal": "shamir", "keys": SHAMIR_KEYS}, "fails", "all"),
+        ("cluster_lost", {"stores": [STORE], "version": "1.21.4"}, "fails", "all"),
+        ("cluster_lost", {"stores": [STORE], "version": ""}, "unknown", "unknown"),
+        ("cluster_lost", {"stores": snapshot(manifest={}), "product": "OpenBao", "version": "2.7.2"}, "fails", "all"),
+        ("cluster_lost", {"stores": snapshot(manifest={})}, "survives", "some"),
+        ("cluster_lost", {"stores": snapshot(manifest={}, passport={**KEYS, "cluster_mark": "c2"})}, "fails", "all"),
+        ("cluster_lost", {"stores": [STORE, *snapshot(manifest={"cluster_id": "x"}, taken_at=NOW)]}, "fails", "all"),
+        ("cluster_lost", {"stores": store(snapshot=NoSnapshot("Two.", is_mixed=True))}, "fails", "unknown"),
+        ("cluster_lost", {"stores": snapshot(manifest={**MANIFEST, "rpo_seconds": 599})}, "fails", "some"),
+        ("cluster_lost", {"stores": snapshot(manifest={**MANIFEST, "rpo_seconds": 9}), "rpo": 600}, "survives", "some"),
+        ("cluster_lost", {"stores": store(options={**BUCKET, "endpoint_url": "https://b:9000"})}, "unknown", "unknown"),
+        ("secret_deleted", sealed("static", threshold=0, shares=0), "unknown", "unknown"),
+        ("secret_deleted", sealed("kmip"), "fails", "all"),
+        ("site_lost", {"stores": store(options={**BUCKET, "vault_region": "eu-west-1"}), **UNPLACED}, "fails", "all"),
+        (
+            "site_lost",
+            {"stores": store(options={**BUCKET, "vault_region": "us-east-2"}), **UNPLACED},
+            "survives",
+            "some",
+        ),
         ("seal_key_lost", {"stores": [STORE]}, "fails", "all"),
         ("seal_key_lost", {"seal": "shamir", "stores": []}, "survives", "none"),
         ("seal_key_lost", {"seal": "shamir", "shares": 3}, "fails", "all"),
         ("seal_key_lost", {"seal": Unknown("Unreachable.")}, "unknown", "unknown"),
-        ("seal_key_lost", {"stores": snapshot(is_escrow=True, doubt=DENIED)}, "unknown", "unknown"),
-        ("no_login", {"stores": [], "login": Login(), "generates_root": True}, "survives", "none"),
-        ("no_login", {"stores": [], "login": Login()}, "fails", "all"),
-        ("no_login", {"stores": [], "login": Login(), "mounts": [Mount("auth/x/", "approle")]}, "unknown", "unknown"),
-        ("no_login", {"stores": [], "login": DENIED}, "unknown", "unknown"),
+        ("seal_key_lost", {"stores": store(snapshot=replace(ESCROWED, doubt=DENIED))}, "unknown", "unknown"),
+        ("no_login", {"stores": snapshot(manifest={}), "login": Login(), "generates_root": True}, "survives", "none"),
+        ("no_login", {"stores": snapshot(manifest={}), "login": Login()}, "unknown", "unknown"),
+        ("no_login", {"stores": snapshot(manifest={}), "login": DENIED}, "unknown", "unknown"),
         ("no_login", {"login": DENIED}, "survives", "none"),
-        ("no_login", {"stores": snapshot(login=None)}, "survives", "none"),
-        ("no_login", {"stores": snapshot(login=None, taken_at=NOW - 2 * DAY)}, "unknown", "unknown"),
-        ("no_login", {"stores": snapshot(login=LOGIN._replace(last_expiry=NOW - 1))}, "fails", "all"),
-        ("no_login", {"stores": snapshot(login=LOGIN._replace(secret_ids=0))}, "fails", "all"),
+        ("no_login", {"stores": snapshot(manifest={})}, "survives", "none"),
+        ("no_login", {"stores": snapshot(manifest={}, taken_at=NOW - 2 * DAY)}, "unknown", "unknown"),
+        ("no_login", {"stores": recorded(LOGIN._replace(last_expiry=NOW - 1))}, "unknown", "unknown"),
+        ("no_login", {"stores": recorded(LOGIN._replace(secret_ids=0))}, "unknown", "unknown"),
         ("credentials_stolen", {"stores": store(lock=Lock())}, "fails", "all"),
         ("credentials_stolen", {"stores": store(lock=Lock(is_versioned=True))}, "unknown", "unknown"),
         ("credentials_stolen", {"stores": store(lock=Lock("GOVERNANCE", NOW + DAY, True))}, "unknown", "unknown"),
         ("credentials_stolen", {"stores": store(lock=Lock("COMPLIANCE", NOW - 1, True))}, "unknown", "unknown"),
         ("credentials_stolen", {"stores": store(lock=DENIED)}, "unknown", "unknown"),
+        ("credentials_stolen", {"stores": store(lock=STORE.lock._replace(versions=DENIED))}, "unknown", "unknown"),
     ],
 )
 def test_verdict(disaster, facts, verdict, risk):
@@ -177,9 +297,10 @@ def test_verdict(disaster, facts, verdict, risk):
         ({"certificates": [Certificate("a", NOW, NOW + DAY, DENIED)]}, {"certificate_from_cluster": False}),
         ({"stores": store(region="eu-west-1")}, {"bucket_with_seal_key": True}),
         ({"stores": store(shares_account=True)}, {"bucket_in_account": True}),
-        ({"url": "https://x.elb.eu-west-1.amazonaws.com"}, {"seal_key_in_region": True}),
-        ({"url": "https://x.eu-north-1.elb.amazonaws.com"}, {"bucket_in_region": True}),
-        ({"stores": store(region="eu-west-1", snapshot=replace(SNAPSHOT, key_id=KEY.replace("/", "/mrk-")))}, {}),
+        ({"url": "https://x.elb.eu-west-1.amazonaws.com", **UNPLACED}, {"seal_key_in_region": True}),
+        ({"url": "https://x.eu-north-1.elb.amazonaws.com", **UNPLACED}, {"bucket_in_region": True}),
+        ({"stores": store(region="eu-west-1"), "keys": {**KEYS, "key_id": KEY.replace("/", "/mrk-")}}, {}),
+        ({"stores": snapshot(tampering="It was deleted.")}, {"store_tampered": True}),
         ({"stores": [STORE, *store(snapshot=DENIED)]}, {"store_unread": False}),
     ],
 )
@@ -225,7 +346,7 @@ def test_an_unreadable_directory_is_fixed_with_a_locked_bucket():
 
 
 def test_the_report_shows_outside_text_as_text(tmp_path):
-    result = assess(name="<script>\x1b[2J", stores=store(snapshot=None, rejected=["<b>\x1b[2J"]))
+    result = assess(name="<script>\x1b[2J", stores=store(snapshot=NoSnapshot("<b>\x1b[2J")))
     lines = [line for line, _verdict in report.format_table(result)]
     page, record = report.write_files(result, tmp_path)
     assert "\x1b" not in "".join(lines) + page.read_text()
@@ -273,7 +394,7 @@ def stopped(*staged):
     ],
 )
 def test_without_a_snapshot_the_second_site_decides(facts, verdict, risk):
-    lost = row("site_lost", stores=store(snapshot=None), **facts)
+    lost = row("site_lost", stores=store(snapshot=NOTHING), **facts)
     assert (lost["verdict"], report.describe_risk(lost)) == (verdict, risk)
     findings = [(one["id"], one["checked"]) for one in assess(**facts)["findings"] if one["id"] != "standby_votes"]
     is_reported = facts["standby"] and verdict != "survives"
@@ -281,7 +402,7 @@ def test_without_a_snapshot_the_second_site_decides(facts, verdict, risk):
 
 
 def test_a_heartbeat_does_not_make_a_follower_up_to_date():
-    assert row("site_lost", stores=store(snapshot=None), **following(STALLED))["verdict"] == "fails"
+    assert row("site_lost", stores=store(snapshot=NOTHING), **following(STALLED))["verdict"] == "fails"
     assert [(one["id"], one["checked"]) for one in assess(**following(STALLED))["findings"]] == [
         ("standby_not_ready", True)
     ]
@@ -308,12 +429,13 @@ def test_votes_that_were_not_read_are_not_ruled_out():
 
 
 def test_a_store_still_counts_if_the_second_site_does_not():
-    assert row("site_lost", **following(GONE))["seconds_at_risk"] == 600
+    assert row("site_lost", **following(GONE) | {"product": "Vault"})["seconds_at_risk"] == 600
 
 
 def test_a_second_site_cannot_replace_a_seal_key_in_the_lost_region():
-    stores = store(options={**BUCKET, "vault_region": "eu-west-1"})
-    assert row("site_lost", stores=stores, **following(CURRENT))["verdict"] == "fails"
+    assert row("site_lost", stores=[], regions=Regions("eu-west-1"), **following(CURRENT))["verdict"] == "unknown"
+    assert row("site_lost", stores=[STORE], regions=Regions("eu-west-1"), **following(CURRENT))["verdict"] == "fails"
+    assert row("site_lost", **sealed("transit", key_id="v1"), **following(CURRENT))["verdict"] == "unknown"
 
 
 def test_non_voters_add_no_fault_tolerance():

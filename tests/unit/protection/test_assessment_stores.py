@@ -5,30 +5,25 @@
 
 import gzip
 import json
-from dataclasses import replace
 from datetime import datetime, timezone
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import assessment_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import assessment_locks, assessment_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import (
     Backups,
     Lock,
-    Mount,
-    Snapshot,
+    NoSnapshot,
     Unknown,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, write_manifest
 from lab import archives
-from unit.protection import test_assessment
-from unit.protection.test_assessment import BUCKET, DENIED, KEY, NOW, OWN_SERVER
-
-CLUSTER = replace(test_assessment.CLUSTER, id="ours", mounts=[Mount("secret/", "kv", "3f0a8c1e-77c9")])
+from unit.protection.test_assessment import BUCKET, CLUSTER, KEY, NOW, OWN_SERVER
 
 
-def observe(directory, **changes):
-    [found] = assessment_stores.observe_stores([str(directory)], replace(CLUSTER, **changes), NOW)
+def observe(directory):
+    [found] = assessment_stores.observe_stores([str(directory)], CLUSTER, NOW)
     return found.snapshot
 
 
@@ -54,25 +49,30 @@ def flip(file):
     [
         lambda directory: flip(own(directory, 60)),
         lambda directory: own(directory, 60).write_bytes(b""),
-        lambda directory: own(directory, 60, "theirs"),
         lambda directory: own(directory, 60, test="damaged"),
         lambda directory: (directory / "cut.snap").write_bytes(archives.dated(NOW - 60)[:-100]),
     ],
-    ids=["flipped bit", "empty", "other cluster", "damaged content", "cut by another tool"],
+    ids=["flipped bit", "empty", "damaged content", "cut by another tool"],
 )
 def test_an_unusable_snapshot_does_not_count(tmp_path, spoil):
     spoil(tmp_path)
-    assert observe(tmp_path) is None
+    assert isinstance(observe(tmp_path), NoSnapshot)
     own(tmp_path, 600)
     assert (observe(tmp_path).taken_at, observe(tmp_path).doubt) == (NOW - 600, None)
 
 
 @pytest.mark.parametrize("wrap", [bytes, gzip.compress])
-def test_the_mounts_identify_a_snapshot_of_another_tool(tmp_path, wrap):
+def test_a_snapshot_of_another_tool_counts_until_one_has_a_manifest(tmp_path, wrap):
     (tmp_path / "raft.snap.gz").write_bytes(wrap(archives.dated(NOW - 60)))
-    assert observe(tmp_path) == Snapshot("raft.snap.gz", NOW - 60, was_read=True)
-    assert observe(tmp_path, mounts=[Mount("secret/", "kv", "another")]) is None
-    assert observe(tmp_path, mounts=DENIED).doubt.permission == DENIED.permission
+    assert (observe(tmp_path).name, observe(tmp_path).was_read) == ("raft.snap.gz", True)
+    older = own(tmp_path, 600).name
+    assert (observe(tmp_path).name, observe(tmp_path).newer) == (older, "raft.snap.gz")
+
+
+def test_snapshots_of_two_clusters_stop_a_recovery(tmp_path):
+    own(tmp_path, 60)
+    own(tmp_path, 600, "theirs")
+    assert observe(tmp_path).is_mixed
 
 
 def test_a_large_snapshot_needs_a_manifest(tmp_path, monkeypatch):
@@ -80,13 +80,13 @@ def test_a_large_snapshot_needs_a_manifest(tmp_path, monkeypatch):
     (tmp_path / "raft.snap").write_bytes(archives.dated(NOW - 60))
     assert observe(tmp_path).doubt
     name = own(tmp_path, 600).name
-    assert observe(tmp_path) == Snapshot(name, NOW - 600)
+    assert (observe(tmp_path).name, observe(tmp_path).was_read, observe(tmp_path).doubt) == (name, False, None)
 
 
 def test_the_last_restore_test_counts_for_later_snapshots(tmp_path):
     own(tmp_path, 60)
     own(tmp_path, 900, test="passed")
-    assert (observe(tmp_path).restored_at, observe(tmp_path).doubt) == (NOW - 900, None)
+    assert (observe(tmp_path).proven_at, observe(tmp_path).doubt) == (NOW - 900, None)
     own(tmp_path, 600, test="failed")
     assert observe(tmp_path).doubt
 
@@ -99,29 +99,35 @@ def test_a_damaged_manifest_does_not_hide_older_snapshots(tmp_path):
 
 
 def test_what_was_not_searched_is_unknown(tmp_path):
-    assert observe(tmp_path) is None
+    assert isinstance(observe(tmp_path), NoSnapshot)
     assert isinstance(observe(tmp_path / "on-the-nodes"), Unknown)
     (tmp_path / "daily").mkdir()
     assert isinstance(observe(tmp_path), Unknown)
 
 
 class SimulatedBucket:
-    """Answers as AWS does for a versioned bucket without object lock."""
+    """Answers as AWS does for a versioned bucket."""
 
-    def __init__(self, owner="", denied=""):
-        self.owner, self.denied = owner, denied
+    label = "s3://b"
+
+    def __init__(self, owner="", denied="", is_locked=False):
+        self.owner, self.denied, self.is_locked = owner, denied, is_locked
 
     def send(self, operation, _action, **arguments):
         if operation == self.denied or arguments.get("ExpectedBucketOwner", self.owner) != self.owner:
             raise S3Error("denied", "AccessDenied", 403)
         answers = {"head_bucket": {"BucketRegion": "eu-west-1"}, "get_bucket_versioning": {"Status": "Enabled"}}
+        if self.is_locked:
+            answers["get_object_retention"] = {"Retention": {"Mode": "COMPLIANCE"}}
+            answers["list_object_versions"] = {"Versions": [{"Key": "key", "VersionId": "1"}]}
+            answers["head_object"] = {"ContentLength": 1}
         if operation not in answers:
             raise S3Error("no lock", "InvalidRequest", 400)
         return answers[operation]
 
 
 def observe_bucket(options=BUCKET, **settings):
-    return assessment_stores._observe_bucket(Backups("s3://b", options, None), SimulatedBucket(**settings), "key", KEY)
+    return assessment_locks.observe_bucket(Backups("s3://b", options, None), SimulatedBucket(**settings), "key", KEY)
 
 
 def test_only_aws_can_confirm_the_account_of_a_bucket():
@@ -134,3 +140,6 @@ def test_only_aws_can_confirm_the_account_of_a_bucket():
 def test_a_denied_request_names_its_permission():
     assert observe_bucket(denied="get_object_retention").lock.permission == "s3:GetObjectRetention"
     assert observe_bucket(denied="get_bucket_versioning").lock.permission == "s3:GetBucketVersioning"
+    assert observe_bucket(is_locked=True).lock.versions is None
+    for operation, permission in (("list_object_versions", "ListBucketVersions"), ("head_object", "GetObjectVersion")):
+        assert observe_bucket(is_locked=True, denied=operation).lock.versions.permission == f"s3:{permission}"

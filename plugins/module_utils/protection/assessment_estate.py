@@ -1,0 +1,126 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""All facts of an assessment, and the form of its conclusions. Nothing here sends a request."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from ..backup.schedule import DEFAULT_RPO
+from .assessment_facts import Backups, Cluster, Regions, Snapshot, Standby, Unknown
+from .assessment_fixes import Fixes
+from .assessment_places import Places
+
+SURVIVES, UNKNOWN, FAILS = VERDICTS = ("survives", "unknown", "fails")
+"""From the best to the worst."""
+
+NONE, SOME, ALL = "none", "some", "all"
+CLOCK_TOLERANCE = 300
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """The outcome of a disaster.
+
+    Attributes:
+        data_at_risk: NONE, SOME, ALL or UNKNOWN. SOME means the writes of the last `seconds_at_risk`.
+        fix: the next command, or empty if there is nothing to do.
+        permission: the missing permission, if that is the cause of UNKNOWN.
+        entries_at_risk: the number of Raft entries that the most advanced non-voter lacks.
+        needs: the keys without which the way out does not work. Empty if it needs none, or if there is no way out.
+        proven_at: Unix time of the last real restore that has taken this way, or 0.
+    """
+
+    verdict: str
+    data_at_risk: str
+    why: str
+    fix: str = ""
+    seconds_at_risk: int | None = None
+    permission: str = ""
+    entries_at_risk: int | None = None
+    needs: tuple[str, ...] = ()
+    proven_at: float = 0
+
+
+def rank(verdict: Verdict) -> tuple[int, float]:
+    """Return the key that sorts verdicts from the best to the worst."""
+    seconds = verdict.seconds_at_risk
+    return VERDICTS.index(verdict.verdict), float("inf") if seconds is None else seconds
+
+
+def format_age(seconds: float) -> str:
+    """Return a time span in one unit."""
+    for unit, size in (("d", 86400), ("h", 3600), ("min", 60)):
+        if seconds >= 2 * size:
+            return f"{seconds / size:.0f} {unit}"
+    return f"{max(seconds, 0):.0f} s"
+
+
+@dataclass(frozen=True)
+class Estate:
+    """A cluster, its stores and its second site. `rpo` is the user's objective in seconds."""
+
+    cluster: Cluster
+    stores: Sequence[Backups]
+    now: float
+    rpo: float | None = None
+    inventory: Sequence[str] = ()
+    standby: Standby | None = None
+    regions: Regions = field(default_factory=Regions)
+
+    @property
+    def snapshots(self) -> list[Snapshot]:
+        """The snapshots of all stores in the order of ``latest``: those with a manifest first, then the newest."""
+        found = [store.snapshot for store in self.stores if isinstance(store.snapshot, Snapshot)]
+        return sorted(found, key=lambda snapshot: (snapshot.is_escrow, not snapshot.manifest, -snapshot.taken_at))
+
+    @property
+    def objective(self) -> int:
+        """The maximum age of a snapshot in seconds."""
+        return round(self._chosen_rpo or DEFAULT_RPO)
+
+    @property
+    def key_id(self) -> str:
+        """The ID of today's seal key, or else that of a snapshot."""
+        keys = self.cluster.keys
+        passports = [snapshot.passport for snapshot in self.snapshots] if isinstance(keys, Unknown) else [keys]
+        return next((passport["key_id"] for passport in passports if passport["key_id"]), "")
+
+    @property
+    def places(self) -> Places:
+        """The places of the cluster, the stores and the seal key."""
+        return Places(self.cluster, self.stores, self.regions, self.key_id)
+
+    @property
+    def fixes(self) -> Fixes:
+        """The commands for this cluster."""
+        store = self.stores[0].options if self.stores else None
+        return Fixes(self.cluster, store, self.inventory, self._chosen_rpo, self.regions)
+
+    @property
+    def has_other_storage(self) -> bool:
+        """Whether the storage is known not to be Raft."""
+        return self.cluster.storage not in ("", "raft")
+
+    @property
+    def migration(self) -> str:
+        """The command that migrates the storage."""
+        return self.fixes.cli("operator migrate -config=MIGRATION.hcl")
+
+    def unknown(self, cause: Unknown, context: str = "", fix: str = "") -> Verdict:
+        """Return the verdict for a fact that is not known. A missing permission has a fix of its own."""
+        why = f"{context} {cause.reason}".strip()
+        if cause.permission:
+            why += f" Missing permission: {cause.permission}."
+            fix = self.fixes.assess(profile="PROFILE") if cause.permission.startswith("s3:") else self.fixes.log_in()
+        elif self.cluster.problem:
+            fix = self.fixes.cli(f"status -address={self.fixes.address}")
+        return Verdict(UNKNOWN, UNKNOWN, why, fix, permission=cause.permission)
+
+    @property
+    def _chosen_rpo(self) -> float | None:
+        """The user's objective, or else that of the backup that wrote the newest snapshot."""
+        recorded = [snapshot.manifest.get("rpo_seconds") for snapshot in self.snapshots[:1]]
+        return next(filter(None, [self.rpo, *recorded]), None)

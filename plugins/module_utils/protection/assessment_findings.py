@@ -1,0 +1,154 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the problems that no single disaster shows."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from ..base.times import format_time
+from ..vault.products import OPENBAO
+from .assessment_estate import FAILS, SURVIVES, Estate
+from .assessment_facts import Certificate, Elector, Snapshot, Unknown
+from .assessment_places import KEY_ARN
+from .assessment_standby import judge_standby
+
+EXPIRY_WARNING = 30 * 86400
+"""A certificate is reported this long before it expires, but only in the last third of its lifetime."""
+
+
+@dataclass(frozen=True)
+class Finding:
+    """A problem. If `checked` is false, it could not be ruled out."""
+
+    id: str
+    message: str
+    fix: str = ""
+    checked: bool = True
+
+
+def list_findings(estate: Estate) -> list[Finding]:
+    """Return each finding once."""
+    return list(dict.fromkeys([*_check_cluster(estate), *_check_stores(estate), *_check_places(estate)]))
+
+
+def _check_cluster(estate: Estate) -> Iterator[Finding]:
+    cluster = estate.cluster
+    if estate.has_other_storage:
+        message = f"The storage is '{cluster.storage}'. Snapshots and recoveries need Raft."
+        yield Finding("not_raft", message, estate.migration)
+    if not isinstance(cluster.voters, Unknown) and len(set(cluster.voters.hosts)) < len(cluster.voters.hosts):
+        yield Finding("shared_host", "Several voters have the same host, and would be lost together.")
+    yield from _check_sites(estate)
+    yield from _check_standby_votes(estate)
+    yield from _check_audit_devices(estate)
+    for certificate in cluster.certificates:
+        if isinstance(certificate, Unknown):
+            yield Finding("certificate_expires", f"A listener's certificate: {certificate.reason}", checked=False)
+        else:
+            yield from _check_certificate(estate, certificate)
+
+
+def _check_sites(estate: Estate) -> Iterator[Finding]:
+    standby, failover = estate.standby, judge_standby(estate)
+    if standby is None or failover is None:
+        return
+    if hosts := ", ".join(standby.rivals):
+        active, risk = "A" if standby.site == "B" else "B", "It may accept writes that the other site never gets."
+        if standby.is_recorded:
+            message = f"Site {active} is active, but the old site {standby.site} is running on {hosts}."
+        else:
+            message = f"Site {standby.site} also has a leader, {hosts}, and no site record shows the old site."
+        fix = estate.fixes.switch_to(active) if standby.is_recorded else ""
+        yield Finding("old_site_running", f"{message} {risk} Follow the runbook vault-site-lost.md.", fix)
+    elif failover.verdict != SURVIVES:
+        yield Finding("standby_not_ready", failover.why, failover.fix, checked=failover.verdict == FAILS)
+
+
+def _check_standby_votes(estate: Estate) -> Iterator[Finding]:
+    standby, voters = estate.standby, estate.cluster.voters
+    # The voters of a site that runs on its own may be the ones that were read.
+    if standby is None or standby.rivals:
+        return
+    if isinstance(voters, Unknown):
+        if standby.follows:
+            message = estate.unknown(voters, f"A node of the standby site {standby.site} may vote.").why
+            yield Finding("standby_votes", message, checked=False)
+        return
+    for elector in voters.electors:
+        if elector.id in standby.hosts or elector.host in standby.hosts:
+            yield _report_vote(estate, elector, standby.site)
+
+
+def _report_vote(estate: Estate, elector: Elector, site: str) -> Finding:
+    state = "votes" if elector.is_voter else "is not a permanent non-voter, and will be promoted"
+    message = f"{elector.id} of the standby site {site} {state}. A voter counts for the quorum, and can lead."
+    change = "demote" if estate.cluster.product == OPENBAO else "remove-peer"
+    command = f"operator raft {change} -address={estate.fixes.address} {shlex.quote(elector.id)}"
+    return Finding("standby_votes", message, estate.fixes.cli(command))
+
+
+def _check_audit_devices(estate: Estate) -> Iterator[Finding]:
+    lacks_device, fixes = estate.cluster.lacks_audit_device, estate.fixes
+    why = "The cluster has no audit device, so review_lost_window cannot list what a recovery has lost."
+    if isinstance(lacks_device, Unknown):
+        message = estate.unknown(lacks_device, "The cluster may have no audit device.").why
+        yield Finding("no_audit_device", message, checked=False)
+    elif lacks_device and estate.cluster.product == OPENBAO:
+        yield Finding(
+            "no_audit_device",
+            f"{why} On every node, create /var/log/openbao for the server's user, add this stanza to the "
+            'configuration, and restart the server: audit "file" "main" { options { file_path = '
+            '"/var/log/openbao/audit.log" } }',
+        )
+    elif lacks_device:
+        fix = fixes.cli(f"audit enable -address={fixes.address} file file_path=/var/log/vault/audit.log")
+        yield Finding("no_audit_device", f"{why} First create /var/log/vault for the server's user on every node.", fix)
+
+
+def _check_certificate(estate: Estate, certificate: Certificate) -> Iterator[Finding]:
+    name, mount, end = f"The certificate of {certificate.address}", certificate.mount, certificate.not_after
+    if end - estate.now < min(EXPIRY_WARNING, (end - certificate.not_before) / 3):
+        verb = "expires" if end > estate.now else "expired"
+        yield Finding("certificate_expires", f"{name} {verb} at {format_time(end)}. Renew it.")
+    if isinstance(mount, Unknown):
+        message = estate.unknown(mount, "The listeners' certificates may come from this cluster.").why
+        yield Finding("certificate_from_cluster", message, checked=False)
+    elif mount:
+        yield Finding(
+            "certificate_from_cluster",
+            f"{name} comes from {mount} in this cluster, so a new node cannot get one before the recovery. Use "
+            "another CA, or keep a certificate and its key outside the cluster.",
+        )
+
+
+def _check_stores(estate: Estate) -> Iterator[Finding]:
+    for store in estate.stores:
+        snapshot = store.snapshot
+        if isinstance(snapshot, Unknown) and len(estate.stores) > 1:
+            yield Finding("store_unread", snapshot.reason, checked=False)
+        if store.rejected:
+            yield Finding("snapshot_rejected", f"A snapshot in {store.label} does not count. {store.rejected[0]}")
+        if isinstance(snapshot, Snapshot) and snapshot.tampering:
+            yield Finding("store_tampered", snapshot.tampering)
+
+
+def _check_places(estate: Estate) -> Iterator[Finding]:
+    places, elsewhere = estate.places, estate.fixes.protect_elsewhere()
+    site, key = places.site, KEY_ARN.fullmatch(estate.key_id)
+    if site and site == places.seal:
+        message = f"The seal key is in the cluster's region, {site}. No snapshot opens while that region is down."
+        yield Finding("seal_key_in_region", message, estate.fixes.escrow(estate.key_id))
+    for store in estate.stores:
+        region = places.locate(store)
+        if region and region == site:
+            yield Finding("bucket_in_region", f"{store.label} is in the cluster's region, {site}.", elsewhere)
+        if region and region == places.seal and "/mrk-" not in estate.key_id:
+            message = f"{store.label} and the seal key are both in {region}, so one outage affects both."
+            yield Finding("bucket_with_seal_key", message, elsewhere)
+        if key and store.shares_account:
+            message = f"{store.label} and the seal key are both in the AWS account {key['account']}."
+            yield Finding("bucket_in_account", f"{message} The loss of that account destroys both.", elsewhere)

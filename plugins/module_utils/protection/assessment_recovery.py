@@ -1,0 +1,158 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Ask the recovery's own checks whether it would restore a store's snapshot on nodes like the present ones."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ..base.times import format_time
+from ..recovery.restore.requirements import Check, Source, check_seal, check_version
+from ..snapshot.passport import Passport
+from ..vault.health import NodeHealth
+from .assessment_estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
+from .assessment_facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
+from .assessment_places import PORTABLE_SEALS
+
+
+def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> Verdict:
+    """Return the outcome of a recovery of ``latest`` from this store. With `any_age`, the objective does not count."""
+    snapshot, fixes = store.snapshot, estate.fixes
+    if isinstance(snapshot, Unknown):
+        # A directory on the nodes stays unreadable, however often the assessment runs.
+        is_directory = store.options["type"] == "filesystem"
+        return estate.unknown(snapshot, fix=fixes.protect_elsewhere() if is_directory else fixes.assess())
+    if isinstance(snapshot, NoSnapshot):
+        why = f"A recovery from {store.label} would stop. {snapshot.reason}"
+        if snapshot.is_mixed:
+            return Verdict(FAILS, UNKNOWN, why, fixes.protect_elsewhere())
+        return Verdict(FAILS, ALL, why, fixes.protect())
+    verdict = _judge_snapshot(estate, store, snapshot, any_age)
+    if not snapshot.newer:
+        return verdict
+    hint = (
+        f"{snapshot.newer} is newer, but has no manifest. To recover from it, set vault_recovery_snapshot to its name."
+    )
+    return replace(verdict, why=f"{verdict.why} {hint}")
+
+
+def _judge_snapshot(estate: Estate, store: Backups, snapshot: Snapshot, any_age: bool) -> Verdict:
+    cluster, fixes = estate.cluster, estate.fixes
+    subject = f"A recovery chooses {snapshot.name} in {store.label}"
+    renew = fixes.escrow(estate.key_id) if snapshot.is_escrow else fixes.protect()
+    is_own = _is_from(snapshot, cluster)
+    if is_own is False:
+        return Verdict(FAILS, ALL, f"{subject}, which is from another cluster.", fixes.protect_elsewhere())
+    checks = _run_checks(snapshot, cluster) if is_own and not snapshot.doubt else []
+    if problems := [problem for check in checks for problem in check.problems]:
+        return Verdict(FAILS, ALL, f"{subject}, and refuses it. {problems[0]}", renew)
+
+    age = round(estate.now - snapshot.taken_at)
+    needs = list_keys(snapshot.passport, is_escrow=snapshot.is_escrow)
+    if not snapshot.taken_at or age < -CLOCK_TOLERANCE:
+        return Verdict(UNKNOWN, UNKNOWN, f"{subject}, which has no time, or a time in the future.", renew)
+    if age > estate.objective and not any_age:
+        why = f"{subject}, which is {format_age(age)} old. The objective is {format_age(estate.objective)}."
+        return Verdict(FAILS, SOME, why, renew, age, needs=needs)
+    if doubt := snapshot.doubt or _find_doubt(snapshot, cluster, is_own, checks):
+        return replace(estate.unknown(doubt, f"{subject}, which is {format_age(age)} old.", renew), needs=needs)
+    why = f"{subject}, which {'is intact' if snapshot.was_read else 'the backup has verified'}."
+    return Verdict(SURVIVES, SOME, why, seconds_at_risk=max(age, 0), needs=needs, proven_at=snapshot.proven_at)
+
+
+def _is_from(snapshot: Snapshot, cluster: Cluster) -> bool | None:
+    """Return whether the snapshot is one of this cluster, or None if that is not known."""
+    source = snapshot.manifest.get("cluster_id")
+    if source and cluster.id:
+        return source == cluster.id
+    today = "" if isinstance(cluster.keys, Unknown) else cluster.keys["cluster_mark"]
+    then = snapshot.passport["cluster_mark"]
+    return then == today if then and today else None
+
+
+def _run_checks(snapshot: Snapshot, cluster: Cluster) -> list[Check]:
+    """Return the recovery's checks of the product and of the seal. An escrow snapshot needs nodes without a seal."""
+    if cluster.problem or isinstance(cluster.seal, Unknown):
+        return []
+    seal = "shamir" if snapshot.is_escrow else get_seal(cluster)
+    health = NodeHealth(
+        cluster.url, True, product=cluster.product or None, version=cluster.version or None, seal={"type": seal or None}
+    )
+    nodes = [health.to_dict()]
+    source = Source.of({"manifest": snapshot.manifest, "passport": snapshot.passport})
+    return [check_version(nodes, source.manifest, False, source.newest_version), check_seal(nodes, source.seal_type)]
+
+
+def _find_doubt(snapshot: Snapshot, cluster: Cluster, is_own: bool | None, checks: list[Check]) -> Unknown | None:
+    today = cluster.keys
+    if isinstance(today, Unknown):
+        gap = "Its keys were not compared with today's keys." if is_own else "It may be from another cluster."
+        return replace(today, reason=f"{gap} {today.reason}")
+    if not is_own:
+        return Unknown("It may be from another cluster.")
+    if not cluster.version:
+        return Unknown("The server does not report its version.")
+    for check in checks:
+        if check.skip_reason:
+            return Unknown(f"It is not known whether {check.name}: {check.skip_reason}.")
+    return _compare_keys(snapshot, today)
+
+
+def _compare_keys(snapshot: Snapshot, today: Passport) -> Unknown | None:
+    """Nothing shows whether the previous keys were kept, so a change of the keys is no proof of a failure."""
+    then = snapshot.passport
+    was_mark, is_mark = then["key_generation"], today["key_generation"]
+    if snapshot.is_escrow:
+        was_mark, is_mark = then["recovery_key_mark"], today["recovery_key_mark"]
+    if not was_mark or not is_mark:
+        return Unknown("Its keys cannot be compared with today's keys.")
+    if was_mark == is_mark:
+        return None
+    if then["key_id"] not in ("", today["key_id"]):
+        return Unknown(
+            f"It was sealed with the key {then['key_id']}, but the cluster now uses the key {today['key_id']}. It "
+            "opens only if the new nodes can still use the previous key."
+        )
+    shares = describe_shares(then, is_escrow=snapshot.is_escrow)
+    needed = shares if then["seal_type"] == "shamir" else f"the seal key, and may need {shares},"
+    return Unknown(f"The keys have changed since. It needs {needed} as of {format_time(snapshot.taken_at)}.")
+
+
+def get_seal(cluster: Cluster) -> str:
+    """Return the type of the cluster's seal, or "". An old server reports only that it unseals itself."""
+    if isinstance(cluster.seal, str) and cluster.seal != "auto":
+        return cluster.seal
+    return "" if isinstance(cluster.keys, Unknown) else cluster.keys["seal_type"]
+
+
+def describe_shares(passport: Passport, *, is_escrow: bool = False) -> str:
+    """Return the key shares of a snapshot, such as ``3 of the 5 recovery key shares``."""
+    kind = "unseal" if passport["seal_type"] == "shamir" and not is_escrow else "recovery"
+    return f"{passport['threshold']} of the {passport['shares']} {kind} key shares"
+
+
+def list_keys(passport: Passport, *, is_escrow: bool = False) -> tuple[str, ...]:
+    """Return the keys that open a snapshot."""
+    seal_type = passport["seal_type"]
+    if not seal_type:
+        return ()
+    if seal_type == "shamir":
+        keys = [describe_shares(passport, is_escrow=is_escrow)]
+    else:
+        # The ID of a transit key is only its version.
+        key_id = "" if seal_type == "transit" else passport["key_id"]
+        access = "a copy of" if seal_type in PORTABLE_SEALS else "access to"
+        keys = [f"{access} the {seal_type} key {key_id}".strip()]
+    if passport["sealed_namespaces"]:
+        keys.append("the keys of the namespaces that have their own seal")
+    return tuple(keys)
+
+
+def list_present_keys(cluster: Cluster) -> tuple[str, ...]:
+    """Return the keys that unseal a node of the cluster today."""
+    if not isinstance(cluster.keys, Unknown):
+        return list_keys(cluster.keys)
+    if cluster.seal == "shamir":
+        return (f"{cluster.threshold} of the {cluster.shares} unseal key shares",)
+    return ("the seal key",)

@@ -1,0 +1,138 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Build an estate, assess it, cause the disaster of each row that survives or fails, and compare."""
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from lab.binaries import server
+from lab.disasters import start_worlds
+
+ROWS = ("node_lost", "site_lost", "cluster_lost", "seal_key_lost", "secret_deleted", "no_login", "credentials_stolen")
+"""The last disaster changes the bucket."""
+VERDICTS = {"s": "survives", "?": "unknown", "F": "fails"}
+
+
+@pytest.fixture(scope="module")
+def worlds(lab):
+    with start_worlds(lab, "judged") as get:
+        yield get
+
+
+def unprotected(_world, _worlds):
+    pass
+
+
+def protected(world, _worlds):
+    world.protected()
+
+
+def locked_and_escrowed(world, _worlds):
+    world.locked()
+    world.escrowed()
+
+
+def rekeyed_after_the_escrow(world, _worlds):
+    world.protected()
+    world.escrowed()
+    world.rekeyed(7, 4)
+    world.protected()
+
+
+def rekeyed_to_the_same_numbers(world, _worlds):
+    world.protected()
+    world.rekeyed()
+
+
+def static_key_rotated(world, _worlds):
+    world.protected()
+    world.static_key_rotated()
+
+
+def without_a_kit(world, _worlds):
+    world.generate_root_allowed(is_allowed=True)
+    world.cron()
+
+
+def transit_in_the_site(world, _worlds):
+    world.protected()
+    world.regions = Regions(seal="site-a")
+
+
+def without_places(world, _worlds):
+    del world.store["vault_region"]
+    world.cron()
+    world.generate_root_allowed(is_allowed=False)
+
+
+def old_manifest_and_fresh_cron(world, _worlds):
+    world.protected(hours_ago=30)
+    world.cron()
+
+
+def stopped_backups(world, _worlds):
+    world.protected(hours_ago=25, rpo=1800)
+
+
+def shared_prefix(world, worlds):
+    world.cron("ours.snap")
+    world.cron("theirs.snap", worlds("shamir").reset(world.directory).cluster)
+
+
+def compare(world, expected, rows):
+    assessed = world.assess()
+    verdicts = {name: assessed[name]["verdict"] for name in ROWS}
+    assert verdicts == dict(zip(ROWS, map(VERDICTS.get, expected))), [assessed[name]["why"] for name in ROWS]
+    world.save("assessed")
+    for name in rows:
+        if verdicts[name] != "unknown":
+            world.rewind("assessed")
+            outcome = "survives" if getattr(world, name)() else "fails"
+            assert outcome == verdicts[name], (name, assessed[name]["why"])
+
+
+@pytest.mark.extra
+@pytest.mark.both_products
+@pytest.mark.parametrize(
+    ("kind", "history", "expected"),
+    [
+        ("one", unprotected, "FFFFF?F"),
+        ("one", locked_and_escrowed, "Fssssss"),
+        ("one", rekeyed_after_the_escrow, "Fss?ssF"),
+        ("one", static_key_rotated, "F??F??F"),
+        ("one", without_a_kit, "FssFssF"),
+        ("one", without_places, "F?sFs?F"),
+        ("one", old_manifest_and_fresh_cron, "FFFFFsF"),
+        ("one", stopped_backups, "FFFFFsF"),
+        ("one", shared_prefix, "FFFFF?F"),
+        ("no-shares", without_a_kit, "FssF??F"),
+        ("transit", transit_in_the_site, "FFsFssF"),
+        ("shamir", rekeyed_to_the_same_numbers, "F??s??F"),
+        ("shamir", protected, "FsssssF"),
+        ("three", protected, "sssFssF"),
+    ],
+    ids=lambda value: getattr(value, "__name__", value),
+)
+def test_no_verdict_is_wrong(worlds, tmp_path, kind, history, expected):
+    if server().product != "OpenBao" and (kind == "no-shares" or history is static_key_rotated):
+        pytest.skip("Only OpenBao has a static seal, and can do without recovery keys.")
+    world = worlds(kind).reset(tmp_path)
+    history(world, worlds)
+    compare(world, expected, ROWS)
+
+
+def test_a_locked_bucket_survives_a_thief_and_the_recovery_reports_the_theft(worlds, tmp_path):
+    world = worlds("one").reset(tmp_path)
+    world.locked()
+    compare(world, "FssFsss", ("secret_deleted", "credentials_stolen"))
+    assert "tampered with" in world.outcome.record["required_actions"][0]
+    assert "store_tampered" in world.assess()
+
+
+def test_a_shared_prefix_is_refused_before_any_change(worlds, tmp_path):
+    world = worlds("one").reset(tmp_path)
+    shared_prefix(world, worlds)
+    compare(world, "FFFFF?F", ("cluster_lost",))
+    assert (world.outcome.failed_step, world.cluster.nodes[0].health()) == (Step.CHOOSE, 501)
+    assert world.recover(world.store, {"token": world.origin.root_token}, snapshot="ours.snap")
