@@ -100,7 +100,7 @@ def compare(world, expected, rows):
         ("one", unprotected, "FFFFF?F"),
         ("one", locked_and_escrowed, "Fssssss"),
         ("one", rekeyed_after_the_escrow, "Fss?ssF"),
-        ("one", static_key_rotated, "F??F??F"),
+        ("static", static_key_rotated, "F??F??F"),
         ("one", without_a_kit, "FssFssF"),
         ("one", without_places, "F?sFs?F"),
         ("one", old_manifest_and_fresh_cron, "FFFFFsF"),
@@ -115,7 +115,7 @@ def compare(world, expected, rows):
     ids=lambda value: getattr(value, "__name__", value),
 )
 def test_no_verdict_is_wrong(worlds, tmp_path, kind, history, expected):
-    if server().product != "OpenBao" and (kind == "no-shares" or history is static_key_rotated):
+    if server().product != "OpenBao" and kind in ("static", "no-shares"):
         pytest.skip("Only OpenBao has a static seal, and can do without recovery keys.")
     world = worlds(kind).reset(tmp_path)
     history(world, worlds)

@@ -198,7 +198,7 @@ class World:
         """Rotate the key as OpenBao's documentation describes it, and then remove the previous one."""
         self.is_dirty = True
         previous = self.cluster.seal["static"]
-        current = {"current_key_id": "second", "current_key": base64.b64encode(secrets.token_bytes(32)).decode()}
+        current = make_static_key("second")
         both = {**current, "previous_key_id": previous["current_key_id"], "previous_key": previous["current_key"]}
         for options in (both, current):
             self.cluster.seal = {"static": options}
@@ -312,6 +312,10 @@ class World:
         return self.cluster_lost()
 
 
+def make_static_key(name):
+    return {"current_key_id": name, "current_key": base64.b64encode(secrets.token_bytes(32)).decode()}
+
+
 def _read_secret(client):
     return ((client.read("secret/data/dr/canary") or {}).get("data") or {}).get("data")
 
@@ -320,6 +324,7 @@ KINDS = {
     "one": {"nodes": 1},
     "three": {"nodes": 3},
     "shamir": {"nodes": 1, "awskms": False},
+    "static": {"nodes": 1, "seal": {"static": make_static_key("first")}},
     "transit": {"nodes": 1, "transit": True},
     "no-shares": {"nodes": 1, "shares": 0},
 }
