@@ -53,6 +53,7 @@ class Staged(NamedTuple):
     name: str
     taken_at: float
     cluster_id: str
+    key_generation: str = ""
 
 
 @dataclass(frozen=True)
@@ -173,7 +174,8 @@ class Snapshot:
     @property
     def is_escrow(self) -> bool:
         """Whether the recovery key shares unseal it."""
-        return bool(self.manifest.get("escrow_of"))
+        # Only the name shows the kind of an encrypted snapshot.
+        return "-escrow-" in self.name if "age" in self.manifest else bool(self.manifest.get("escrow_of"))
 
 
 @dataclass(frozen=True)

@@ -19,6 +19,7 @@ from ..vault.connection import Connection
 from ..vault.health import NodeHealth, read_health
 from ..vault.sites import STAGE_DIRECTORY, get_other, must_stay_stopped
 from .assessment_facts import Staged, Standby, Unknown
+from .history import EMPTY
 
 _TIMEOUT = 3
 
@@ -80,5 +81,5 @@ def _probe(connection: Connection, url: str) -> NodeHealth:
 def _get_staged(name: str, inspection: Any) -> Staged | Unknown:
     if not (isinstance(inspection, Mapping) and "host" in inspection):
         return Unknown(f"Cannot read {STAGE_DIRECTORY} on {name} as root.")
-    history = inspection["host"]["directories"].get(STAGE_DIRECTORY) or {}
-    return Staged(name, history.get("newest", ""), history.get("newest_at", 0), history.get("cluster_id", ""))
+    history = {**EMPTY, **(inspection["host"]["directories"].get(STAGE_DIRECTORY) or {})}
+    return Staged(name, history["newest"], history["newest_at"], history["cluster_id"], history["key_generation"])

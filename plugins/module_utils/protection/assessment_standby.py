@@ -98,4 +98,9 @@ def _judge_staged(estate: Estate, site: str, staged: Staged | Unknown) -> Verdic
     if age > estate.objective:
         why += f", which is {format_age(age)} old, and the objective is {format_age(estate.objective)}."
         return Verdict(FAILS, SOME, why, protect, age)
+    today = estate.cluster.keys
+    if isinstance(today, Unknown):
+        return estate.unknown(today, f"{why}. Its keys were not compared with today's keys.")
+    if staged.key_generation != today["key_generation"]:
+        return Verdict(UNKNOWN, UNKNOWN, f"{why}, which needs the keys from before their last change.", protect)
     return Verdict(SURVIVES, SOME, f"{why}, and verified it then.", seconds_at_risk=max(age, 0))

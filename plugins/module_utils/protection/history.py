@@ -21,21 +21,26 @@ class History(TypedDict):
     newest: str
     newest_at: int
     cluster_id: str
+    key_generation: str
     proven: str
     proven_at: int
 
 
+EMPTY = History(newest="", newest_at=0, cluster_id="", key_generation="", proven="", proven_at=0)
+
+
 def read_history(store: Store) -> History:
     """Return the history. Raises FileError."""
-    history: History = {"newest": "", "newest_at": 0, "cluster_id": "", "proven": "", "proven_at": 0}
+    history = EMPTY.copy()
     copies, now = take_inventory([store], limit=0).own, datetime.now(timezone.utc)
     if (found := next(iter_valid_copies(copies, now), None)) is None:
         return history
     newest, newest_manifest = found
     history["newest"], history["newest_at"] = newest.entry.name, int(newest.entry.taken_at.timestamp())
     history["cluster_id"] = str(newest_manifest.get("cluster_id") or "")
+    history["key_generation"] = get_passport(newest_manifest)["key_generation"]
     for copy, manifest in iter_valid_copies([copy for copy in copies if copy.entry.has_restore_test], now):
-        if get_passport(manifest)["key_generation"] != get_passport(newest_manifest)["key_generation"]:
+        if get_passport(manifest)["key_generation"] != history["key_generation"]:
             break
         if (result := read_restore_test(store, copy.entry, manifest)) and result["result"] == PASSED:
             history["proven"], history["proven_at"] = copy.entry.name, int(copy.entry.taken_at.timestamp())

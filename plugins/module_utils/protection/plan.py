@@ -25,7 +25,7 @@ from ..vault.key_shares import parse_key_shares
 from ..vault.products import OPENBAO
 from . import access, agents, buckets, cronjob, proof, storage
 from .assessment_fixes import format_span
-from .history import History, read_history
+from .history import EMPTY, History, read_history
 from .kit_content import Content, Request
 from .names import CANARY, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from .nodes import Host, find_nodes
@@ -308,10 +308,9 @@ class Preparation:
 
     def _read_history(self, store: Options) -> Optional[History]:
         """Return None if the controller cannot read the store."""
-        empty: History = {"newest": "", "newest_at": 0, "cluster_id": "", "proven": "", "proven_at": 0}
         found: list[History] = []
         if store["type"] == "filesystem":
-            found = [host.facts["directories"].get(store["path"], empty) for host in self.site.agents]
+            found = [host.facts["directories"].get(store["path"], EMPTY) for host in self.site.agents]
         else:
             with suppress(CustodesError):
                 found = [read_history(open_store(store))]

@@ -244,6 +244,12 @@ def test_a_protected_cluster_survives_everything():
         ("cluster_lost", {"stores": snapshot(manifest={**MANIFEST, "rpo_seconds": 9}), "rpo": 600}, "survives", "some"),
         ("cluster_lost", {"stores": store(options={**BUCKET, "endpoint_url": "https://b:9000"})}, "unknown", "unknown"),
         ("secret_deleted", sealed("static", threshold=0, shares=0), "unknown", "unknown"),
+        (
+            "seal_key_lost",
+            {"stores": snapshot(name="prod-escrow-1.snap", manifest={"age": "x"}, doubt=DENIED)},
+            "unknown",
+            "unknown",
+        ),
         ("secret_deleted", sealed("kmip"), "fails", "all"),
         ("site_lost", {"stores": store(options={**BUCKET, "vault_region": "eu-west-1"}), **UNPLACED}, "fails", "all"),
         (
@@ -385,7 +391,8 @@ def stopped(*staged):
         (following(CURRENT, standby=Standby("B", None)), "unknown", "unknown"),
         (following(CURRENT, standby=replace(FOLLOWING, is_outdated=True)), "fails", "all"),
         ({"standby": FOLLOWING, "voters": DENIED}, "unknown", "unknown"),
-        (stopped(DENIED, Staged("b2", "one.snap", NOW - 300, "id")), "survives", "last 5 min"),
+        (stopped(DENIED, Staged("b2", "one.snap", NOW - 300, "id", "g1")), "survives", "last 5 min"),
+        (stopped(Staged("b2", "one.snap", NOW - 300, "id", "before a rekey")), "unknown", "unknown"),
         (stopped(DENIED, Staged("b2", "", 0, "")), "unknown", "unknown"),
         (stopped(Staged("b1", "", 0, "")), "fails", "all"),
         (stopped(Staged("b1", "one.snap", NOW - 300, "other")), "fails", "all"),
