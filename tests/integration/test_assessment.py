@@ -12,6 +12,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_fixes import PLACEHOLDER
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from lab.binaries import server
 from lab.disasters import start_worlds
@@ -130,6 +131,8 @@ def test_a_snapshot_of_another_cluster_and_a_sealed_cluster(worlds, world, tmp_p
     other = worlds("shamir").reset(tmp_path)
     other.cron()
     assert world.assess(stores=[other.store])["cluster_lost"]["verdict"] == "fails"
+    node = other.cluster.nodes[0]
+    assert verify_file(other.origin.snapshot).passport["nodes"] == [f"{node.name} 127.0.0.1:{node.cluster_port}"]
     other.is_dirty = True
     other.cluster.client().sys.seal()
     rows = other.assess()

@@ -82,7 +82,8 @@ def test_the_retention_and_a_cron_job_that_overwrites_are_no_tampering(bucket):
     for age in (900, 60):
         bucket.overwrite("raft.snap", archives.dated(now - age))
     assert bucket.choose().tampering == ""
-    bucket.overwrite("raft.snap")
+    for _number in range(25):
+        bucket.overwrite("raft.snap")
     found = bucket.choose()
     assert (found.info.written_at, bool(found.tampering)) == (now - 60, True)
 

@@ -226,7 +226,7 @@ def test_every_reason_to_refuse_is_reported(lab: Lab, single: Origin, tmp_path: 
     refused = Recovery.of(single, tmp_path, snapshot=str(snapshot), nodes=[*cluster.addresses, down]).run()
     assert refused.failed_step is Step.PLAN
     assert f"{down}: connection refused" in refused.flat_output
-    older = f"runs {cluster.server}, but the snapshot is from {cluster.server.product} 99.0.0: install that version"
+    older = f"runs {cluster.server}, but the snapshot's cluster has run {cluster.server.product} 99.0.0"
     assert older in refused.flat_output
     assert (
         f"The snapshot was sealed with '{single.cluster.seal_type}', but the nodes have a 'shamir' seal"

@@ -12,7 +12,7 @@ from datetime import timedelta
 from ..base.errors import FileError, SnapshotCorruptError
 from ..snapshot.archive import SnapshotReader
 from ..snapshot.manifest import Manifest
-from ..snapshot.passport import Passport, get_passport
+from ..snapshot.passport import Passport, get_passport, have_other_nodes
 from .catalog import MAX_COMPARED, Copy, isolate_store
 from .fetch import FetchResult
 
@@ -49,11 +49,15 @@ def _list_rivals(found: FetchResult, candidates: int) -> list[Copy]:
 def _list_newest_of_each_job(copies: Sequence[Copy]) -> Iterator[Copy]:
     jobs = set()
     for copy in copies:
-        # The names of one job differ only in a time, which begins with at least four digits.
-        job = re.sub(r"[0-9]{4}[0-9TZ._:/+-]*", "", copy.entry.name)
+        job = _get_job(copy)
         if job not in jobs:
             jobs.add(job)
             yield copy
+
+
+def _get_job(copy: Copy) -> str:
+    """The names of one job differ only in a time, which begins with at least four digits."""
+    return re.sub(r"[0-9]{4}[0-9TZ._:/+-]*", "", copy.entry.name)
 
 
 def _is_from_other_cluster(found: FetchResult, copy: Copy) -> bool:
@@ -63,11 +67,18 @@ def _is_from_other_cluster(found: FetchResult, copy: Copy) -> bool:
     own_id, other_id = (found.manifest or {}).get("cluster_id"), manifest.get("cluster_id")
     if own_id and other_id:
         return own_id != other_id
-    own_mark = get_passport(found.to_dict())["cluster_mark"] or read_keys(found.copy)["cluster_mark"]
-    if not own_mark:
+    own = _complete(get_passport(found.to_dict()), found.copy)
+    if not own["cluster_mark"]:
         return False
-    other_mark = get_passport(manifest)["cluster_mark"] or read_keys(copy)["cluster_mark"]
-    return other_mark not in ("", own_mark)
+    other = _complete(get_passport(manifest), copy)
+    if other["cluster_mark"] not in ("", own["cluster_mark"]):
+        return True
+    # If one job has written both, its cluster has moved to new nodes. Otherwise, one cluster is a copy of the other.
+    return have_other_nodes(own, other) and _get_job(copy) != _get_job(found.copy)
+
+
+def _complete(passport: Passport, copy: Copy) -> Passport:
+    return passport if passport["cluster_mark"] else read_keys(copy)
 
 
 def read_keys(copy: Copy) -> Passport:

@@ -110,9 +110,9 @@ def _restore_cluster(estate: Estate, store: Backups, snapshot: Snapshot, restore
         return replace(restore, why=f"{restore.why} It is an escrow snapshot, which needs nodes without a seal.")
     if restore.proven_at:
         return restore
-    why = restore.why
+    why = f"{restore.why} The fix proves a snapshot by restoring it."
     if snapshot.passport["seal_type"] != "shamir":
-        why += " A proof needs a host in the inventory group vault_restore_test."
+        why += " That needs a host in the inventory group vault_restore_test."
     return replace(restore, why=why, fix=estate.fixes.protect())
 
 

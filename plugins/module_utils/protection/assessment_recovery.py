@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from ..base.times import format_time
 from ..recovery.restore.requirements import Check, Source, check_seal, check_version
-from ..snapshot.passport import Passport
+from ..snapshot.passport import Passport, have_other_nodes
 from ..vault.health import NodeHealth
 from .assessment_estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
 from .assessment_facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
@@ -46,7 +46,9 @@ def _judge_snapshot(estate: Estate, store: Backups, snapshot: Snapshot, any_age:
         return Verdict(FAILS, ALL, f"{subject}, which is from another cluster.", fixes.protect_elsewhere())
     checks = _run_checks(snapshot, cluster) if is_own and not snapshot.doubt else []
     if problems := [problem for check in checks for problem in check.problems]:
-        return Verdict(FAILS, ALL, f"{subject}, and refuses it. {problems[0]}", renew)
+        return Verdict(
+            FAILS, UNKNOWN, f"{subject}, and refuses it on nodes like the present ones. {problems[0]}", renew
+        )
 
     age = round(estate.now - snapshot.taken_at)
     needs = list_keys(snapshot.passport, is_escrow=snapshot.is_escrow)
@@ -91,6 +93,8 @@ def _find_doubt(snapshot: Snapshot, cluster: Cluster, is_own: bool | None, check
         return replace(today, reason=f"{gap} {today.reason}")
     if not is_own:
         return Unknown("It may be from another cluster.")
+    if not snapshot.manifest and have_other_nodes(snapshot.passport, today):
+        return Unknown("Other nodes have written it, so it may be from a copy of this cluster.")
     if not cluster.version:
         return Unknown("The server does not report its version.")
     for check in checks:

@@ -299,6 +299,7 @@ class SnapshotReader:
             raise SnapshotCorruptError(f"state.bin has {size} bytes, but meta.json says {self._meta['Size']}")
         self._pax_size = None
         self._entries = EntryCounter(size)
+        self._entries.passport.add_nodes(self._meta["Configuration"])
         self._expect(STATE, size, self._handle_state, streamed=True)
 
     def _handle_state(self, _block: bytes) -> None:
@@ -335,6 +336,8 @@ class SnapshotReader:
 def parse_meta(data: bytes) -> dict[str, Any]:
     """Parse meta.json (Raft's SnapshotMeta) and return its Index, Term, Version, Size (bytes) and ID.
 
+    The result also has Configuration, which is not checked.
+
     Raises:
         SnapshotCorruptError: the data is not a valid meta.json.
     """
@@ -345,7 +348,7 @@ def parse_meta(data: bytes) -> dict[str, Any]:
     if not isinstance(meta, dict):
         raise SnapshotCorruptError("meta.json is not a JSON object")
     # Go's decoder uses zero for missing fields. Here, only Version and ID may be missing.
-    meta = {"Version": 0, "ID": "", **meta}
+    meta = {"Version": 0, "ID": "", "Configuration": None, **meta}
     limits = {"Index": 2**64, "Term": 2**64, "Size": 2**63, "Version": 2**63}
     for name, limit in limits.items():
         value = meta.get(name)
@@ -353,7 +356,7 @@ def parse_meta(data: bytes) -> dict[str, Any]:
             raise SnapshotCorruptError(f"{name} in meta.json is not an integer from 0 to {limit - 1}")
     if not isinstance(meta["ID"], str) or not meta["ID"].isprintable():
         raise SnapshotCorruptError("ID in meta.json is not printable text")
-    return {name: meta[name] for name in (*limits, "ID")}
+    return {name: meta[name] for name in (*limits, "ID", "Configuration")}
 
 
 def parse_sums(data: bytes) -> dict[str, str]:

@@ -29,6 +29,7 @@ SCHEMA = {
     "recovery_key_mark": str,
     "cluster_mark": str,
     "product": str,
+    "nodes": [str],
     "versions": [str],
     "plugins": [str],
     "quotas": [str],
@@ -71,6 +72,7 @@ class Passport(TypedDict):
     recovery_key_mark: str
     cluster_mark: str
     product: str
+    nodes: list[str]
     versions: list[str]
     plugins: list[str]
     quotas: list[str]
@@ -96,6 +98,11 @@ class PassportCollector:
     def add_entry(self, key: bytes, value_field: bytes) -> None:
         """Keep one of KEY_ENTRIES. `value_field` is the part of the protobuf message after the key."""
         self._entries[key] = value_field
+
+    def add_nodes(self, configuration: object) -> None:
+        """Keep the Raft configuration in meta.json."""
+        servers = sanitize(configuration, {"Servers": [{"ID": str, "Address": str}]})["Servers"]
+        self._lists["nodes"] = [f"{server['ID']} {server['Address']}"[:_MAX_NAME_BYTES] for server in servers]
 
     def add_name(self, key: bytes) -> None:
         """Count an entry with one of PREFIXES."""
@@ -166,6 +173,11 @@ def get_passport(source: Mapping[str, object]) -> Passport:
     """Return the passport in a manifest or in the description of a snapshot. Unknown values are empty or zero."""
     passport: Passport = sanitize(source.get("passport"), SCHEMA)
     return passport
+
+
+def have_other_nodes(one: Passport, other: Passport) -> bool:
+    """Return whether two snapshots share no node. Nothing else sets a restored copy apart from its source cluster."""
+    return bool(one["nodes"] and other["nodes"]) and set(one["nodes"]).isdisjoint(other["nodes"])
 
 
 def secret_leases(passport: Passport) -> dict[str, int]:

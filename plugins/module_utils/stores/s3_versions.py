@@ -9,6 +9,7 @@ Source: the Amazon S3 User Guide, "Object Lock considerations".
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, closing, contextmanager
 from datetime import datetime
@@ -19,9 +20,6 @@ from ..snapshot.names import cluster_in_name, is_snapshot_name
 from .base import MANIFEST_SUFFIX, StoredSnapshot, Writer
 from .objects import ObjectStore
 from .s3_client import Bucket
-
-MAX_LAYERS = 20
-"""Number of earlier versions to try of a file that another tool overwrites."""
 
 _CHUNK = 2**20
 
@@ -42,7 +40,7 @@ Layer = dict[str, Version]
 def list_layers(bucket: Bucket, prefix: str, since: datetime, start: str) -> list[Layer]:
     """Return the hidden versions of the snapshots and their manifests. See `Store.open_earlier`. Raises StoreError."""
     versions = _list_versions(bucket, prefix, start)
-    layers: list[Layer] = [{} for _number in range(MAX_LAYERS)]
+    layers: defaultdict[int, Layer] = defaultdict(dict)
     for key, snapshots in versions.items():
         name = key.removeprefix(prefix)
         manifests = versions.get(key + MANIFEST_SUFFIX)
@@ -54,9 +52,10 @@ def list_layers(bucket: Bucket, prefix: str, since: datetime, start: str) -> lis
                 layers[0].update({key: snapshot, key + MANIFEST_SUFFIX: manifest})
         elif is_snapshot_name(name):
             hidden = [one for one in snapshots if one.stored_at >= since and not one.is_current]
-            for layer, snapshot in zip(layers, hidden):
-                layer[key] = snapshot
-    return [layer for layer in layers if layer]
+            # Another tool may overwrite its own file, so any version can be the last good one.
+            for number, snapshot in enumerate(hidden):
+                layers[number][key] = snapshot
+    return list(layers.values())
 
 
 def _list_versions(bucket: Bucket, prefix: str, start: str) -> dict[str, list[Version]]:

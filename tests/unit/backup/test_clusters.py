@@ -25,10 +25,12 @@ NOW, HOUR = 1_800_000_000, 3600
 MOMENT = datetime.fromtimestamp(NOW, timezone.utc)
 
 
-def write(directory, job, cluster, age, mounts="core/mounts"):
+def write(directory, job, cluster, age, mounts="core/mounts", node="one"):
     entries = {mounts: b"x", "core/versions/2.0.1": b"x", "core/wrapping/jwtkey": cluster.encode()}
     state = b"".join(archives.encode_entry(*entry) for entry in entries.items())
-    members = archives.members(state, archives.meta_json(len(state), Index=NOW - age))
+    members = archives.members(
+        state, archives.meta_json(len(state), Index=NOW - age, Configuration={"Servers": [{"ID": node}]})
+    )
     file = directory / f"{job}-{datetime.fromtimestamp(NOW - age, timezone.utc):%Y-%m-%d_%H%M%S}.snap"
     file.write_bytes(archives.archive(replace(part, mtime=NOW - age) for part in members))
     return file.name
@@ -63,6 +65,15 @@ def test_latest_needs_one_cluster(tmp_path, choose, job, cluster, age, is_refuse
     else:
         assert choose(tmp_path) == newest
     assert from_store(tmp_path, other) == other
+
+
+def test_a_restored_copy_is_another_cluster_but_a_move_to_new_nodes_is_not(tmp_path):
+    write(tmp_path, "prod", "a", 900, node="lost")
+    moved = write(tmp_path, "prod", "a", 600)
+    assert from_store(tmp_path) == moved
+    write(tmp_path, "staging", "a", 60, node="copy")
+    with pytest.raises(MixedClustersError):
+        from_store(tmp_path)
 
 
 @pytest.mark.parametrize(("mounts", "product"), [("core/mounts", "Vault"), ("core/mounts/uuid", "OpenBao")])

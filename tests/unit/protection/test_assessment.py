@@ -39,6 +39,7 @@ KEY = "arn:aws:kms:eu-west-1:111122223333:key/1234"
 LOGIN = Login("auth/custodes/role/recovery", 1, NOW - DAY)
 KEYS = get_passport({"passport": {"seal_type": "awskms", "key_id": KEY, "threshold": 3, "shares": 5}})
 KEYS.update(key_generation="g1", recovery_key_mark="r1", cluster_mark="c1", product="Vault", versions=["2.0.1"])
+KEYS["nodes"] = ["a", "b", "c"]
 SHAMIR_KEYS = {**KEYS, "seal_type": "shamir", "key_id": "", "key_generation": "g2"}
 MANIFEST = {"cluster_id": "id", "vault_version": "2.0.1", "dependencies": {"recovery_login": LOGIN._asdict()}}
 NOTHING = NoSnapshot("There is no snapshot.")
@@ -232,11 +233,17 @@ def test_a_protected_cluster_survives_everything():
         *((name, {"keys": {**KEYS, "key_generation": "new"}}, "unknown", "unknown") for name in NEED_SNAPSHOTS),
         ("seal_key_lost", {"keys": {**KEYS, "recovery_key_mark": "new"}}, "unknown", "unknown"),
         ("seal_key_lost", {"keys": {**KEYS, "key_generation": "new"}}, "survives", "some"),
-        ("cluster_lost", {"stores": [STORE], "seal": "shamir", "keys": SHAMIR_KEYS}, "fails", "all"),
-        ("cluster_lost", {"stores": [STORE], "version": "1.21.4"}, "fails", "all"),
+        ("cluster_lost", {"stores": [STORE], "seal": "shamir", "keys": SHAMIR_KEYS}, "fails", "unknown"),
+        ("cluster_lost", {"stores": [STORE], "version": "1.21.4"}, "fails", "unknown"),
         ("cluster_lost", {"stores": [STORE], "version": ""}, "unknown", "unknown"),
-        ("cluster_lost", {"stores": snapshot(manifest={}), "product": "OpenBao", "version": "2.7.2"}, "fails", "all"),
+        (
+            "cluster_lost",
+            {"stores": snapshot(manifest={}), "product": "OpenBao", "version": "2.7.2"},
+            "fails",
+            "unknown",
+        ),
         ("cluster_lost", {"stores": snapshot(manifest={})}, "survives", "some"),
+        ("cluster_lost", {"stores": snapshot(manifest={}, passport={**KEYS, "nodes": ["copy"]})}, "unknown", "unknown"),
         ("cluster_lost", {"stores": snapshot(manifest={}, passport={**KEYS, "cluster_mark": "c2"})}, "fails", "all"),
         ("cluster_lost", {"stores": [STORE, *snapshot(manifest={"cluster_id": "x"}, taken_at=NOW)]}, "fails", "all"),
         ("cluster_lost", {"stores": store(snapshot=NoSnapshot("Two.", is_mixed=True))}, "fails", "unknown"),

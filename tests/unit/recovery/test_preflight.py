@@ -165,7 +165,11 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         ([fresh_node(), dead_node(OTHER)], {}, f"{OTHER}: connection refused."),
         ([dead_node()], {"restore": "done"}, "connection refused"),
         ([fresh_node(), fresh_node(OTHER, removed_from_cluster=True)], {}, f"{OTHER} was removed from its cluster"),
-        ([fresh_node(version="1.20.9")], {}, f"{URL} runs Vault 1.20.9, but the snapshot is from Vault 1.21.0"),
+        (
+            [fresh_node(version="1.20.9")],
+            {},
+            f"{URL} runs Vault 1.20.9, but the snapshot's cluster has run Vault 1.21.0",
+        ),
         ([fresh_node(seal={"type": "shamir"})], {}, "sealed with 'awskms', but the nodes have a 'shamir' seal"),
         ([fresh_node(), fresh_node(OTHER, seal={"type": "shamir"})], {}, "have different seal types (awskms, shamir)"),
         (

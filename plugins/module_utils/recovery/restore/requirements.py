@@ -156,8 +156,8 @@ def check_version(nodes: Nodes, manifest: Manifest, allow_other_product: bool, n
         return Check(_VERSION_CHECK, skip_reason="the snapshot has no manifest that records its version")
     release = _describe_release(manifest)
     problems = [
-        f"{node['url']} runs {node['product'] or VAULT} {node['version']}, but the snapshot is from {release}: install "
-        "that version or a newer one."
+        f"{node['url']} runs {node['product'] or VAULT} {node['version']}, but the snapshot's cluster has run "
+        f"{release}: install that version or a newer one."
         for node in _find_older_nodes(nodes, version)
     ]
     if not nodes:
