@@ -34,9 +34,9 @@ REPEATED = ("vault-2.0", "openbao-2.7")
 """The rows that also run test_repeated_recoveries.py."""
 
 
-def run_pytest(files: list[Path], environment: dict[str, str]) -> tuple[bool, str]:
+def run_pytest(files: list[Path], environment: dict[str, str], dist: str = "loadfile") -> tuple[bool, str]:
     """Run pytest and show its output. Return whether it passed, and its counts and measurements."""
-    options = ["--verbose", "--tb=short", "-rfEsP", "--show-capture=stdout", "--numprocesses=3", "--dist=loadfile"]
+    options = ["--verbose", "--tb=short", "-rfEsP", "--show-capture=stdout", "--numprocesses=3", f"--dist={dist}"]
     environment = {**os.environ, "LC_ALL": "C.UTF-8", **environment}
     command = [sys.executable, "-m", "pytest", *options, *map(str, files)]
     results: list[str] = []
@@ -51,7 +51,9 @@ def run_pytest(files: list[Path], environment: dict[str, str]) -> tuple[bool, st
 def run_row(name: str, custom_binary: str) -> tuple[str, bool, str]:
     """Return the title of a row, and the result of `run_pytest`."""
     if name in SUITES:
-        return name, *run_pytest([TESTS / "compat" / f"test_{name}.py"], {})
+        # The kills mostly wait, so each server has a worker of its own.
+        dist = "loadgroup" if name == "kills" else "loadfile"
+        return name, *run_pytest([TESTS / "compat" / f"test_{name}.py"], {}, dist)
     try:
         server = identify(binary(SERVERS[name]) if name in SERVERS else Path(custom_binary))
     except LabError as error:

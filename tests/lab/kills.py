@@ -16,9 +16,9 @@ each moment to the test, and waits for the answer. The moments are:
 
 import multiprocessing
 import time
-import warnings
 from dataclasses import dataclass, replace
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.step import BaseStep
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import data_steps as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.verified_upload import (
@@ -47,13 +47,12 @@ class Kill:
 
 def run_with_kill(recovery, cluster, kill):
     """Run the recovery once. Return its result, and whether the kill has happened."""
-    context = multiprocessing.get_context("fork")
+    # A fork of this process could inherit a lock that one of the lab's threads holds, and would wait for it forever.
+    context = multiprocessing.get_context("forkserver")
+    context.set_forkserver_preload([restore.__name__, procedures.__name__])
     pipe, child_pipe = context.Pipe()
-    controller = context.Process(target=_control, args=(recovery, cluster, kill, child_pipe))
-    with warnings.catch_warnings():
-        # The threads of the lab only wait for work.
-        warnings.simplefilter("ignore", DeprecationWarning)
-        controller.start()
+    controller = context.Process(target=_control, args=(recovery, cluster.addresses, kill, child_pipe))
+    controller.start()
     child_pipe.close()
     killed = False
     try:
@@ -98,7 +97,7 @@ def watch_logs(nodes, text, timeout=120):
     return wait
 
 
-def _control(recovery, cluster, kill, pipe):
+def _control(recovery, addresses, kill, pipe):
     """Run the recovery in the forked process, which ends with it, so nothing has to be undone."""
     contexts, request, read, answer = [], VaultClient.request, VerifiedUpload.read, recovery.answer
 
@@ -133,7 +132,7 @@ def _control(recovery, cluster, kill, pipe):
         if is_upload:
             reach("upload answered")
         if path == "sys/unseal":
-            reach(f"unseal {cluster.addresses.index(client.connection.url) + 1}")
+            reach(f"unseal {addresses.index(client.connection.url) + 1}")
         return result
 
     def watch_read(file, size=-1):
