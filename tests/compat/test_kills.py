@@ -68,7 +68,7 @@ ALL_NODES_CASES = {
 }
 
 
-@pytest.fixture(scope="module", params=[pytest.param(name, marks=pytest.mark.xdist_group(name)) for name in SERVERS])
+@pytest.fixture(scope="module", params=SERVERS)
 def origin(request):
     program, auto_unseal = SERVERS[request.param]
     with pytest.MonkeyPatch.context() as patch, Lab() as lab:
