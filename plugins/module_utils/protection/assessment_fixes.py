@@ -137,10 +137,13 @@ class Fixes:
         if options["type"] == "filesystem":
             return self.protect_elsewhere(**LOCK)
         protect = self.protect({**options, **LOCK})
-        if not isinstance(backups.lock, Lock) or backups.lock.is_available or backups.lock.mode:
+        lock = backups.lock
+        if isinstance(lock, Lock) and (lock.is_available or lock.mode):
             return protect
         if options["type"] != "s3":
             return ""
+        if not isinstance(lock, Lock):
+            return protect
         flags = [
             f"--{name.replace('_', '-')}={options[name]}" for name in ("endpoint_url", "profile") if name in options
         ]

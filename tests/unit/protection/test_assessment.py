@@ -151,6 +151,7 @@ def test_another_cloud_is_offered_a_lock_only_if_it_needs_one_and_can_have_one(l
     stores = store(options={"type": "gcs", "bucket": "b"}, lock=lock._replace(versions=Unknown("Not read.")))
     found = row("credentials_stolen", stores=stores)
     assert (found["verdict"], bool(found["fix"])) == ("unknown", has_fix)
+    assert row("credentials_stolen", stores=[replace(stores[0], lock=Unknown("Refused."))])["fix"] == ""
 
 
 def test_a_protected_cluster_survives_everything():

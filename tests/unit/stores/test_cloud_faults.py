@@ -8,11 +8,16 @@ import os
 import re
 import threading
 import time
+from contextlib import nullcontext
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError, StoreError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Backups, Snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_locks import observe_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.buckets import check_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.sdk import Properties
 
 pytestmark = pytest.mark.slow
 
@@ -182,3 +187,26 @@ def test_azure_warns_if_the_credentials_can_destroy_a_copy(service, features, wa
 @pytest.mark.parametrize(("mode", "warns"), [("GOVERNANCE", True), ("COMPLIANCE", False)])
 def test_only_a_locked_retention_protects_a_copy(service, kind, mode, warns):
     assert bool(service.open(kind, object_lock_mode=mode, object_lock_days=1).warnings()) is warns
+
+
+LOCKABLE = {
+    "gcs": (200, {}, json.dumps({"objectRetention": {"mode": "Enabled"}, "location": "EUROPE-WEST3"})),
+    "azure": (200, {"x-ms-immutable-storage-with-versioning-enabled": "true"}, ""),
+}
+PROTECTED = {
+    "gcs": (200, {}, json.dumps({"retentionPolicy": {"retentionPeriod": "86400", "isLocked": True}})),
+    "azure": (200, {"x-ms-has-immutability-policy": "true"}, ""),
+}
+
+
+@pytest.mark.parametrize("kind", ["gcs", "azure"])
+@pytest.mark.parametrize("settings", [LOCKABLE, PROTECTED], ids=["lockable", "protected"])
+def test_the_settings_show_whether_a_lock_is_possible_or_needed(service, monkeypatch, kind, settings):
+    service.faults["GET"] = [settings[kind]] * 9
+    store = service.open(kind)
+    monkeypatch.setattr(store, "describe", lambda _key: Properties(4, None, None, None))
+    found = observe_lock(Backups(store.label, {}, Snapshot(NAME, 0, {}, {})), store, store.options)
+    assert (found.lock.is_available, found.lock.is_protected) == (settings is LOCKABLE, settings is PROTECTED)
+    assert found.region == ("europe-west3" if settings[kind] is LOCKABLE["gcs"] else "")
+    with nullcontext() if settings is LOCKABLE else pytest.raises(ProtectionError):
+        check_lock({**store.options, "object_lock_mode": "COMPLIANCE", "object_lock_days": 7})
