@@ -204,9 +204,10 @@ PROTECTED = {
 def test_the_settings_show_whether_a_lock_is_possible_or_needed(service, monkeypatch, kind, settings):
     service.faults["GET"] = [settings[kind]] * 9
     store = service.open(kind)
+    options = {"type": kind, **store.options}
     monkeypatch.setattr(store, "describe", lambda _key: Properties(4, None, None, None))
-    found = observe_lock(Backups(store.label, {}, Snapshot(NAME, 0, {}, {})), store, store.options)
+    found = observe_lock(Backups(store.label, {}, Snapshot(NAME, 0, {}, {})), store, options)
     assert (found.lock.is_available, found.lock.is_protected) == (settings is LOCKABLE, settings is PROTECTED)
     assert found.region == ("europe-west3" if settings[kind] is LOCKABLE["gcs"] else "")
     with nullcontext() if settings is LOCKABLE else pytest.raises(ProtectionError):
-        check_lock({**store.options, "object_lock_mode": "COMPLIANCE", "object_lock_days": 7})
+        check_lock({**options, "object_lock_mode": "COMPLIANCE", "object_lock_days": 7})
