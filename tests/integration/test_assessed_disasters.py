@@ -117,6 +117,8 @@ def compare(world, expected, rows):
 def test_no_verdict_is_wrong(worlds, tmp_path, kind, history, expected):
     if server().product != "OpenBao" and kind in ("static", "no-shares"):
         pytest.skip("Only OpenBao has a static seal, and can do without recovery keys.")
+    if history is without_places and server().version.startswith("1."):
+        pytest.skip("Vault 1 always generates a root token from key shares.")
     world = worlds(kind).reset(tmp_path)
     history(world, worlds)
     compare(world, expected, ROWS)
