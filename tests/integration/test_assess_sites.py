@@ -7,6 +7,7 @@ import json
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
 from lab.binaries import server
@@ -29,7 +30,7 @@ def test_a_non_voter_counts_until_it_stops(lab):
 
     def read_rows(given):
         connection = Connection(leader.address, str(cluster.ca_file), proxies={}, retries=0)
-        result = assess(connection, {"token": cluster.root_token}, {}, sites=given)
+        result = assess(connection, {"token": cluster.root_token}, {}, sites=given, regions=Regions("site-a", "kms"))
         return {one["id"]: one for one in (*result["disasters"], *result["findings"])}
 
     wait_for("the second site counts", lambda: read_rows(sites)["site_lost"]["verdict"] == "survives")
