@@ -175,8 +175,9 @@ def _restore_after_theft(estate: Estate, store: Backups, _snapshot: Snapshot, re
     if lock.versions:
         return replace(estate.unknown(lock.versions, why), needs=restore.needs)
     why += " If a thief deletes or overwrites it, a recovery reads the locked version."
-    # A restore test reads the current version.
-    return replace(restore, why=why, needs=(*restore.needs, _LOGIN), proven_at=0)
+    # Only the assessment's own credentials were tried. And a restore test reads only the current version.
+    access = "credentials with s3:ListBucketVersions and s3:GetObjectVersion in the kit"
+    return replace(restore, why=why, needs=(*restore.needs, _LOGIN, access), proven_at=0)
 
 
 def _describe_weak_lock(store: Backups, lock: Lock, mode: str) -> str:

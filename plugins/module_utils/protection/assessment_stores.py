@@ -140,9 +140,12 @@ def _describe(found: FetchResult) -> Snapshot | Unknown:
     if not snapshot.was_read:
         try:
             # This shows that the snapshot can be read, and older manifests lack parts of the passport.
-            snapshot = replace(snapshot, passport=read_keys(found.copy))
+            passport = read_keys(found.copy)
         except (FileError, SnapshotError) as error:
             return _describe_failure(error)
+        # The namespaces come after the part that was read.
+        passport["sealed_namespaces"] = snapshot.passport["sealed_namespaces"]
+        snapshot = replace(snapshot, passport=passport)
     if not snapshot.was_read and not manifest:
         doubt = Unknown(f"It has no manifest, and the assessment verifies at most {MAX_DOWNLOAD >> 20} MiB.")
         return replace(snapshot, doubt=doubt)

@@ -143,3 +143,10 @@ def test_a_denied_request_names_its_permission():
     assert observe_bucket(is_locked=True).lock.versions is None
     for operation, permission in (("list_object_versions", "ListBucketVersions"), ("head_object", "GetObjectVersion")):
         assert observe_bucket(is_locked=True, denied=operation).lock.versions.permission == f"s3:{permission}"
+
+
+def test_a_large_snapshot_keeps_the_sealed_namespaces_of_its_manifest(tmp_path, monkeypatch):
+    monkeypatch.setattr(assessment_stores, "MAX_DOWNLOAD", 100)
+    file = own(tmp_path, 60).with_suffix(".snap.json")
+    file.write_text(json.dumps({**json.loads(file.read_text()), "passport": {"sealed_namespaces": 2}}))
+    assert observe(tmp_path).passport["sealed_namespaces"] == 2
