@@ -35,7 +35,9 @@ def origin(lab):
 def test_journal_in_format_1_resumes_to_the_end(origin, tmp_path, commit, steps, is_restored):
     origin.cluster.wipe_and_start()
     first = Recovery.of(origin, tmp_path, hosts=False)
-    assert first.run(before={Step.JOIN if is_restored else Step.RESTORE: kill}).rc == -9
+    # The step that follows the restore depends on whether a node has missed the new keys.
+    moment = "after" if is_restored else "before"
+    assert first.run(**{moment: {Step.RESTORE: kill}}).rc == -9
     if is_restored:
         # After a restore on all nodes, a node of OpenBao sometimes cannot load the keys until it restarts.
         origin.cluster.stop()

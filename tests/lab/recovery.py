@@ -108,15 +108,16 @@ class Recovery:
     def journal(self):
         return json.loads((self.directory / "journal.json").read_text())
 
-    def run(self, *, check=False, before=None, **overrides) -> Outcome:
+    def run(self, *, check=False, before=None, after=None, **overrides) -> Outcome:
         """Run the recovery to its end. `before` maps a Step to a function that is called before the step's code.
 
-        For a step on hosts, that is after the operations. If a function raises Killed, the status is -9.
+        For a step on hosts, that is after the operations. The functions in `after` follow the step's code. If a
+        function raises Killed, the status is -9.
         """
         settings, lines = replace(self.settings, **overrides), []
         self._run, self._commands = None, []
         try:
-            with mock.patch.object(BaseStep, "perform", _with_hooks(before or {})):
+            with mock.patch.object(BaseStep, "perform", _with_hooks(before or {}, after or {})):
                 result = self._advance(settings, Terminal(lines.append, lines.append), check)
         except CustodesError as error:
             result = {"failed": True, "msg": str(error)}
@@ -182,12 +183,14 @@ class Recovery:
             return {"error": str(error)}
 
 
-def _with_hooks(hooks):
+def _with_hooks(before, after):
     perform = BaseStep.perform
 
     def run(step, context):
-        if step in hooks:
-            hooks[step]()
+        if step in before:
+            before[step]()
         perform(step, context)
+        if step in after:
+            after[step]()
 
     return run
