@@ -6,10 +6,10 @@
 #     -e @escrow.yml --ask-vault-pass
 #
 # vault_escrow_snapshot  Snapshot file or directory on the controller. If it is a directory, the newest intact snapshot is used.
-# vault_escrow_stores  List of stores for the escrow snapshot, such as s3://BUCKET/escrow/prod or a path.
-#   vault_escrow_host connects to these stores. Each store needs a prefix or directory that holds no other snapshots.
-# vault_escrow_host  Isolated inventory host with Vault installed. The host is allowed to reach the KMS and the stores. It must not reach any system
-#   that Vault manages, because a restored copy of Vault revokes expired leases. Defaults to the controller.
+# vault_escrow_stores  List of stores for the escrow snapshot, such as s3://BUCKET/prod/escrow or a path. Use the folder `escrow` of the
+#   store of your snapshots, where the backup and the recovery find it. vault_escrow_host connects to these stores.
+# vault_escrow_host  Inventory host with Vault and bubblewrap installed, which reaches the KMS and the stores. Defaults to the controller.
+#   Without namespaces, the host must not reach any system that Vault manages, because a restored copy of Vault revokes expired leases.
 # vault_escrow_must_not_reach  List of host:port addresses, such as the databases that Vault manages. The playbook fails if
 #   vault_escrow_host can reach any of them.
 # vault_escrow_seal  Parameters of the source cluster's seal stanza: region, kms_key_id, endpoint, ...
@@ -109,8 +109,8 @@
           diff: false
           when: __vault_escrow_remote and __vault_escrow_snapshot.manifest is truthy
 
-        - name: Create, verify and store the escrow snapshot
-          custodes.security_dr.vault_escrow_snapshot:
+        - name: Check the snapshot, the stores and the sandbox
+          custodes.security_dr.vault_escrow_snapshot: &escrow_options
             snapshot: "{{ __vault_escrow_source }}"
             sha256: "{{ __vault_escrow_snapshot.sha256 }}"
             key_shares: >-
@@ -125,6 +125,19 @@
             vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"
             extra_config: "{{ vault_escrow_extra_config | default('') }}"
             work_directory: "{{ vault_escrow_work_directory | default(omit) }}"
+          check_mode: true
+          changed_when: false
+          # The next run of the module reports an error, and still uses the stores that work.
+          failed_when: false
+          register: __vault_escrow_check
+
+        - name: Warn that the restored copy gets no sandbox
+          ansible.builtin.debug:
+            msg: "WARNING: {{ __vault_escrow_check.isolation_warning }}"
+          when: __vault_escrow_check.isolation_warning | default('') | length > 0
+
+        - name: Create, verify and store the escrow snapshot
+          custodes.security_dr.vault_escrow_snapshot: *escrow_options
           register: __vault_escrow_result
 
         - name: Show the escrow snapshot
@@ -133,7 +146,6 @@
               - "{{ __vault_escrow_result.name | default('would be created') }} in {{ __vault_escrow_result.stores | join(', ') }}"
               - "{{ 'new' if __vault_escrow_result is changed else 'already in every store' }}, {{ __vault_escrow_status }}"
               - "readable canaries: {{ __vault_escrow_canary_paths or 'none' }}"
-              - "{{ __vault_escrow_result.isolation_warning }}"
       always:
         - name: Remove the temporary snapshot directory
           ansible.builtin.file:

@@ -9,14 +9,16 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Mapping
-from dataclasses import fields
+from dataclasses import fields, replace
 from pathlib import Path
 from typing import Any
 from urllib.request import getproxies_environment
 
+from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase
+from ansible.template import trust_as_template
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
@@ -91,6 +93,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         settings = Settings(directory="")
         try:
             settings = read_settings(args["options"], task_vars or {})
+            settings = replace(settings, escrow_stores=self._read_escrow_stores())
             if previous is None:
                 context = opening.start(settings, terminal, self._task.check_mode)
             else:
@@ -103,6 +106,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             # Ansible prints the message of an unexpected exception without masking anything.
             error.args = tuple(hide_secrets(settings, item) if isinstance(item, str) else item for item in error.args)
             raise
+
+    def _read_escrow_stores(self) -> list[dict[str, Any]]:
+        """Return vault_escrow_stores. Most recoveries do not need it, so a mistake in it must not stop them."""
+        try:
+            value = self._templar.evaluate_expression(trust_as_template("vault_escrow_stores | default([])"))
+            return [_convert_store(store) for store in parse_stores(value, "vault_escrow_stores", controller_path)]
+        except (AnsibleError, CustodesError, ValueError) as error:
+            Display().warning(f"This recovery ignores vault_escrow_stores, which is invalid ({type(error).__name__}).")
+            return []
 
     def _apply_environment(self) -> None:
         """Apply the keyword `environment`, as a module would get it. Each task has its own process."""

@@ -17,15 +17,15 @@ description:
   - The module verifies the escrow snapshot before storing it. It restores the escrow snapshot on a second ephemeral
     node that has neither a seal stanza nor the KMS credentials, unseals that node with O(key_shares), and reads
     O(canaries).
-  - Each store in O(stores) needs a dedicated prefix or directory for escrow snapshots. The name of the escrow snapshot
-    contains the cluster name and the time when O(snapshot) was taken.
-  - Both ephemeral nodes are child processes of this module and listen on 127.0.0.1. The module removes them and their
-    data, even on failure.
-  - B(Run this module on an isolated host.) A restored copy of Vault revokes expired leases, which can delete users from
-    a real database, for example. The host is allowed to reach the KMS and O(stores), but must not reach any system that
-    Vault manages. See O(must_not_reach).
-  - The restored copy enables the source cluster's audit devices. A file audit device writes to this host. If no audit
-    device can be opened, the module fails.
+  - Each store in O(stores) needs a dedicated prefix or directory for escrow snapshots. The backup and the recovery find
+    the folder C(escrow) in the store of the ordinary snapshots. The name of the escrow snapshot contains the cluster
+    name and the time when O(snapshot) was taken.
+  - A restored copy of Vault revokes expired leases, which can delete users from a real database. Both ephemeral nodes
+    therefore run in a sandbox, in which they reach only the KMS and its login. The module removes them and their data,
+    even on failure.
+  - The sandbox needs Linux, bubblewrap, and root or unprivileged user namespaces. B(Without it, run this module on an
+    isolated host,) which reaches no system that Vault manages. A file audit device of the source cluster then writes to
+    this host. Check mode shows this case in RV(isolation_warning). See also O(must_not_reach).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -164,10 +164,10 @@ steps:
   elements: dict
   sample: [{name: "Migrate the seal to Shamir", seconds: 3.1}]
 isolation_warning:
-  description: Warning that the module did not check whether this host is isolated from every system that Vault manages.
+  description: Warning that the ephemeral nodes have no sandbox on this host. Empty if they have one.
   returned: success
   type: str
-  sample: "must_not_reach is empty, so no isolation was checked. ..."
+  sample: "The restored copy gets no sandbox, because the package bubblewrap is not installed. ..."
 """
 
 import os

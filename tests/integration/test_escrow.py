@@ -210,7 +210,7 @@ def read_manifest(snapshot: Path) -> Any:
 def test_the_playbook_leaves_nothing_behind_and_shows_no_secret(escrowed: Escrowed) -> None:
     assert [word for word in (*escrowed.options["key_shares"], SECRET_KEY) if word in escrowed.run.output] == []
     assert_nothing_left(escrowed.options, file_count=2)
-    assert "This host might be able to reach other systems" in escrowed.run.flat_output
+    assert "gets no sandbox, because" not in escrowed.run.flat_output
 
 
 @pytest.mark.both_products
@@ -219,7 +219,7 @@ def test_the_escrow_snapshot_has_the_name_and_time_of_its_source(origin: Origin,
     assert escrowed.snapshot.name == origin.snapshot.name.replace(f"{name}-", f"{name}-escrow-")
     assert manifest["taken_at"] == source["taken_at"]
     assert manifest["seal_type"] == "shamir" != source["seal_type"]
-    assert manifest["escrow_of"] == {field: source[field] for field in ("sha256", "index")}
+    assert manifest["escrow_of"].items() >= {field: source[field] for field in ("sha256", "index")}.items()
 
 
 def test_a_second_run_verifies_the_escrow_snapshot_and_changes_nothing(escrowed: Escrowed, ansible: Ansible) -> None:

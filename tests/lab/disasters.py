@@ -17,6 +17,7 @@ from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta, timezone
 from unittest import mock
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow
@@ -26,7 +27,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.works
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access, names
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_stores import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
@@ -158,15 +158,32 @@ class World:
             access.apply(admin, change)
         self.login = access.issue_login(admin, names.RECOVERY)
         vault = {"url": admin.connection.url, "ca_cert": str(self.cluster.ca_file), "proxies": {}}
-        config = {
+        self._backup = {
             "vault": {**vault, **access.issue_login(admin, names.SNAPSHOT)},
             "destinations": [self.store],
             "state_directory": str(self.directory / "state"),
             "recovery_role": ROLE,
+            "metrics_file": str(self.directory / "metrics"),
+            "rpo": rpo,
         }
         self.objective = rpo or self.objective
         then = datetime.now(timezone.utc) - timedelta(hours=hours_ago)
-        assert run_job({**config, "rpo": rpo}, {}, now=lambda: then).snapshot
+        assert run_job(self._backup, {}, now=lambda: then).snapshot
+
+    def backed_up(self):
+        """Run the backup of `protected` again, and return its report."""
+        report = run_job(self._backup, {})
+        assert report.result == "success", report
+        return report
+
+    def root_key_rotated(self):
+        self.is_dirty, client = True, self.cluster.client()
+        if self.cluster.server.product == "OpenBao":
+            client.write("sys/rotate/root")
+            return
+        nonce = client.write("sys/rekey/init", secret_shares=1, secret_threshold=1)["nonce"]
+        for share in self.shares:
+            client.write("sys/rekey/update", key=share, nonce=nonce)
 
     def locked(self):
         self.use_bucket(locked=True)
@@ -233,7 +250,7 @@ class World:
         recovery = Recovery.of(self.origin, directory, snapshot="latest", store=store, auth=auth, canaries=[canary])
         # The operator keeps the configuration of the nodes, so that this setting is true.
         settings.setdefault("generate_root_enabled", not auth)
-        self.outcome = recovery.run(key_shares=self.shares, **{"rpo": self.objective, **settings})
+        self.outcome = recovery.run(**{"key_shares": self.shares, "rpo": self.objective, **settings})
         sys.stdout.write(self.outcome.output)
         return self.outcome.rc == 0 and self.outcome.record["rpo_met"]
 
@@ -278,7 +295,7 @@ class World:
         assert quorum.rc == 0, quorum.output
         assert self.is_readable()
 
-    def seal_key_lost(self):
+    def seal_key_lost(self, **settings):
         self.is_dirty = True
         if not self.cluster.auto_unseal:
             self.cluster.stop()
@@ -286,10 +303,7 @@ class World:
             self.cluster.unseal_all(self.shares)
             return self.is_readable()
         self.cluster.configure(seal=None)
-        stores = (locate_escrow(self.store), self.store)
-        return (
-            any(self.recover(store, self.login, seal="shamir", rpo=ANY_AGE) for store in stores) and self.is_readable()
-        )
+        return self.recover(self.store, self.login, rpo=ANY_AGE, **settings) and self.is_readable()
 
     def secret_deleted(self):
         self.is_dirty = True
@@ -326,6 +340,8 @@ KINDS = {
     "shamir": {"nodes": 1, "awskms": False},
     "static": {"nodes": 1, "seal": {"static": make_static_key("first")}},
     "transit": {"nodes": 1, "transit": True},
+    "three-static": {"nodes": 3, "seal": {"static": make_static_key("first")}},
+    "three-transit": {"nodes": 3, "transit": True},
     "no-shares": {"nodes": 1, "shares": 0},
 }
 

@@ -151,7 +151,7 @@ class Recovery:
         result = self._call(opening.start(settings, terminal, check))
         while not result["ended"]:
             request = result["request"]
-            if request["task"] == "ask_key_shares":
+            if request["task"] in ("ask_key_shares", "ask_recovery_shares"):
                 settings = replace(settings, typed_key_shares=self.typed.get(request["task"], ""))
             if request["task"] == "ask_leases":
                 settings = replace(settings, typed_lease_answer=self.typed.get(request["task"], ""))

@@ -451,6 +451,13 @@ situations:
       vault_site_copy_max_age_seconds: 180
       vault_site_copy_timestamp_seconds: ["now-30", ~, "~ ~ ~ ~ ~ ~ ~ now-30"]
 
+  - alert: VaultEscrowOutdated
+    fault: The keys change after the escrow snapshot
+    near_miss: The keys stay the same
+    job: node
+    series:
+      vault_snapshot_escrow_outdated: [0, 1, 0]
+
   - alert: VaultRestoreTestFailed
     fault: A restore test fails
     near_miss: A restore test passes

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
 from ..base.errors import FileError, SnapshotCorruptError
-from ..snapshot.archive import SnapshotReader
+from ..snapshot.keys import Keys
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import Passport, get_passport, have_other_nodes
 from .catalog import MAX_COMPARED, Copy, isolate_store
@@ -78,10 +78,10 @@ def _is_from_other_cluster(found: FetchResult, copy: Copy) -> bool:
 
 
 def _complete(passport: Passport, copy: Copy) -> Passport:
-    return passport if passport["cluster_mark"] else read_keys(copy)
+    return passport if passport["cluster_mark"] else read_keys(copy).passport
 
 
-def read_keys(copy: Copy) -> Passport:
-    """Download only the start of a snapshot. See `SnapshotReader.read_keys`. Also raises FileError."""
+def read_keys(copy: Copy) -> Keys:
+    """Download only the start of a snapshot. Raises SnapshotCorruptError and FileError."""
     with isolate_store(copy.store), copy.store.reader(copy.entry.name) as chunks:
-        return SnapshotReader().read_keys(chunks)
+        return Keys.read(chunks)

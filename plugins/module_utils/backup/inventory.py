@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 
 from ..base.errors import FileError, RefusedError
 from ..snapshot.manifest import is_manifest
-from ..snapshot.names import UNKNOWN_TIME, cluster_in_name, estimate_time, is_snapshot_name
+from ..snapshot.names import ESCROW_FOLDER, UNKNOWN_TIME, cluster_in_name, estimate_time, is_snapshot_name
 from ..stores.base import MAX_NAME_BYTES, Listing, Store, is_readable_name
 from .catalog import MAX_COMPARED, Copy, date_by_header, isolate_store, list_copies, may_affect_one_item, order
 
@@ -150,8 +150,11 @@ def _describe(store: Store, listing: Listing, unknown: Sequence[str]) -> Iterato
         if not (is_snapshot_name(name) and is_readable_name(name)) and not _SIDECAR.fullmatch(name)
         if name not in reported
     ]
+    # The escrow snapshots matter only if there is no other snapshot.
+    expected = [f"{ESCROW_FOLDER}/"] if listing.sizes else []
+    folders = [name for name in listing.folders if name not in expected]
     for names, reason in (
-        (listing.folders, "folders that are not named by a date, and may belong to another cluster"),
+        (folders, "folders that are not named by a date, and may belong to another cluster"),
         (files, "files that are not named like a snapshot (.snap or .snapshot, with or without .gz)"),
         (listing.links, "links and special files"),
         (unknown, "snapshots without a manifest or a time in their name, because there are too many to read"),

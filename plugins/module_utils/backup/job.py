@@ -40,6 +40,7 @@ from . import metrics, take
 from .catalog import MAX_CLOCK_SKEW
 from .dependencies import read_dependencies
 from .download import Source
+from .escrow_check import check_escrow
 from .schedule import describe_load, read_rpo
 from .settings import Settings
 from .state import State, load, save
@@ -102,6 +103,7 @@ class Report:
         destinations: results of Upload.to_dict.
         skipped: reason why the run was skipped, otherwise None.
         error_type: name of the exception that failed the run, or SnapshotError if none was raised.
+        escrow_outdated: see `EscrowCheck`.
     """
 
     result: str
@@ -113,6 +115,7 @@ class Report:
     destinations: list[dict[str, Any]] = field(default_factory=list)
     skipped: str | None = None
     error_type: str = SnapshotError.__name__
+    escrow_outdated: bool | None = None
 
     def fail(self, error: Exception) -> None:
         """Record the error as the reason for the failure."""
@@ -250,7 +253,9 @@ class _Run:
         skip_reason = self._get_skip_reason()
         if skip_reason:
             self._skip(skip_reason)
+            self._check_escrow(self._find_last_valid_manifest(), None)
             return
+        previous = self._find_last_valid_manifest()
         auth.authenticate(client, self.settings.vault, self.environ)
         try:
             source = Source(client.for_leader(), self.settings.seal_key_id)
@@ -280,6 +285,15 @@ class _Run:
                     cluster_id = source.origin.cluster_id
                     upload.maintain(partial(upload.prune, self.started, cluster_id, own_names, forget, newest))
                 upload.maintain(partial(upload.report_generations, newest))
+        self._check_escrow(snapshot.manifest, previous)
+
+    def _check_escrow(self, newest: Manifest | None, previous: Manifest | None) -> None:
+        failed = [upload.destination for upload in self.uploads if upload.problem]
+        reachable = [destination for destination in self.settings.destinations if destination not in failed]
+        stores = [destination.escrow_store for destination in reachable if destination.escrow_store]
+        found = check_escrow(stores, newest or {}, previous, self.started)
+        self.report.escrow_outdated = found.is_outdated
+        self.report.warnings += found.warnings
 
     def _remember(self) -> None:
         """Add the verified copies of a healthy snapshot to this host's state."""
@@ -454,7 +468,8 @@ def _write_metrics(
     report: Report, state: State, uploads: list[Upload], path: Path, ended: datetime, name: str, rpo: float | None
 ) -> None:
     try:
-        textfile.write(path, metrics.describe_run(report.result, report.duration, state, uploads, ended, name, rpo))
+        values = {"duration_seconds": report.duration, "rpo_seconds": rpo, "escrow_outdated": report.escrow_outdated}
+        textfile.write(path, metrics.describe_run(report.result, values, state, uploads, ended, name))
     except FileError as error:
         report.warnings.append(f"Cannot write the metrics of this run: {error}")
 

@@ -24,6 +24,7 @@ _RUN_METRICS = {
     "size_bytes": "Size of the last verified snapshot.",
     "index": "Raft index of the last verified snapshot.",
     "keys": "Number of storage keys in the last verified snapshot.",
+    "escrow_outdated": "Whether the root key or the recovery keys have changed since the last escrow snapshot.",
 }
 _DESTINATION_METRICS = {
     "verified": "Whether the copy of the last snapshot in a destination was verified.",
@@ -34,16 +35,15 @@ _DESTINATION_METRICS = {
 
 
 def describe_run(
-    result: str, duration: float, state: State, uploads: Sequence[Upload], ended: datetime, name: str, rpo: float | None
+    result: str, of_run: Mapping[str, Any], state: State, uploads: Sequence[Upload], ended: datetime, name: str
 ) -> str:
-    """Return the content of the metrics file after a run that took `duration` seconds. See `render`."""
+    """Return the content of the metrics file after a run. `of_run` has the values that `state` lacks. See `render`."""
     last_manifest = state.last_snapshot or {}
     counts = last_manifest.get("key_counts")
     values = {
         "last_success_timestamp_seconds": state.last_success,
         "last_run_timestamp_seconds": ended.timestamp(),
-        "rpo_seconds": rpo,
-        "duration_seconds": duration,
+        **of_run,
         "size_bytes": last_manifest.get("size"),
         "index": last_manifest.get("index"),
         "product": last_manifest.get("product"),

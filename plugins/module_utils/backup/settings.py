@@ -19,6 +19,7 @@ from ..stores.options import parse_stores
 from ..vault.approle import check_role_path
 from ..vault.connection import Connection
 from ..vault.products import read_variable
+from .escrows import locate_escrow
 from .retention import Retention
 from .schedule import read_rpo
 
@@ -60,12 +61,14 @@ class Destination:
         required: whether the run fails if this store does not get a verified copy.
         retention: retention rules. If None, no snapshot is deleted.
         interval: seconds between two copies. With 0, the store gets a copy in every run.
+        escrow_store: the store's folder for escrow snapshots.
     """
 
     store: Store
     required: bool = True
     retention: Retention | None = None
     interval: float = 0
+    escrow_store: Store | None = None
 
 
 @dataclass(frozen=True)
@@ -174,6 +177,7 @@ def _parse_destinations(value: object) -> list[Destination]:
                 required=options.get("required") is not False,
                 retention=Retention.from_options(rule) if rule else None,
                 interval=hours * 3600,
+                escrow_store=open_store(locate_escrow(options)),
             )
         )
     intervals = [destination.interval for destination in destinations]

@@ -37,7 +37,7 @@ class Code(Enum):
 class CustodesError(Exception):
     """An error whose message states the operation, its target, the response, any changes made, and the next step."""
 
-    fields: Mapping[str, bool] = {}
+    fields: Mapping[str, object] = {}
     """Added to the result of the failed module. A role must decide by these, because a message quotes outside text."""
     cause: Optional[Code] = None
 

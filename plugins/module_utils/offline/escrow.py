@@ -4,15 +4,17 @@
 """Create an escrow snapshot: check the isolation of the host, create, verify and store the snapshot, and clean up.
 
 Like the original Vault, a restored copy revokes expired leases. For example, it deletes database users that
-applications still use. Vault has no option to disable revocation, so the network must block the copy's access.
+applications still use. Vault has no option to disable revocation, so the copy runs in a sandbox. On a host without
+namespaces, the network must block the copy's access.
 """
 
 from __future__ import annotations
 
+import os
 import re
 import socket
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from pathlib import Path
@@ -21,6 +23,7 @@ from typing import Any, Optional
 from ..backup.catalog import Copy, isolate_store, list_store, may_affect_one_item
 from ..backup.description import describe
 from ..backup.download import file_name
+from ..backup.escrows import MARKS
 from ..backup.take import verify_copy
 from ..base.errors import CustodesError, EscrowError, FileError, SnapshotError
 from ..base.files import new_file
@@ -34,7 +37,10 @@ from ..snapshot.passport import get_passport
 from ..stores.base import Store
 from ..vault.config_changes import read_stanzas
 from ..vault.products import OPENBAO
-from .escrow_migration import EscrowNode, Seal, Steps, migrate, verify_escrow
+from ..vault.seal import Seal
+from .escrow_migration import EscrowNode, Stanza, Steps, migrate, verify_escrow
+from .network import parse_address
+from .sandbox import Sandbox, find_obstacle, list_needed_paths
 from .workspace import temporary_directory
 
 _TARGET = re.compile(r"\[?([^\[\]]+?)\]?:([0-9]{1,5})")
@@ -106,7 +112,7 @@ class Request:
 
     source: Path
     shares: Sequence[str] = field(repr=False)
-    seal: Seal = field(repr=False)
+    seal: Stanza = field(repr=False)
     stores: Sequence[Store]
     canaries: Sequence[str]
     must_not_reach: Sequence[str]
@@ -117,9 +123,43 @@ class Request:
     sha256: Optional[str] = None
     warn: Callable[[str], None] = lambda _message: None
 
-    def create_node(self, directory: Path, environ: Mapping[str, str]) -> EscrowNode:
-        """Return an ephemeral node that is not started yet."""
-        return EscrowNode(directory, self.binary, environ, self.timeout, extra_config=self.extra_config)
+
+@dataclass(frozen=True)
+class _Nodes:
+    """Creates the ephemeral nodes of one run. `obstacle` is the reason why they cannot have a sandbox, or ""."""
+
+    request: Request
+    environ: Mapping[str, str]
+    source: ChosenSnapshot
+    obstacle: str
+
+    @property
+    def kms_seal(self) -> Seal:
+        [(kind, stanza)] = self.request.seal.items()
+        return Seal.resolve(kind, stanza, kms_node_environment(self.environ), get_passport(self.source)["key_id"])
+
+    @property
+    def no_seal(self) -> Seal:
+        return Seal("shamir", {}, shamir_node_environment(self.environ))
+
+    @contextmanager
+    def open(self, directory: Path, seal: Seal) -> Iterator[EscrowNode]:
+        """Yield a node that is not started yet."""
+        request = self.request
+        with ExitStack() as stack:
+            sandbox, environ = None, seal.environment
+            if not self.obstacle:
+                sandbox = self._open_sandbox(stack, directory, seal)
+                environ = {**seal.node_environment, "PATH": self.environ.get("PATH", os.defpath)}
+            node = EscrowNode(directory, request.binary, environ, request.timeout, request.extra_config, sandbox)
+            yield stack.enter_context(node)
+
+    def _open_sandbox(self, stack: ExitStack, directory: Path, seal: Seal) -> Sandbox:
+        extra_config = self.request.extra_config
+        allowed = set(filter(None, map(parse_address, [*seal.list_hosts(), *seal.list_metadata_hosts()])))
+        sandbox = Sandbox(stack, directory, allowed, list_needed_paths(seal, extra_config), seal.get_proxy)
+        sandbox.discard_audit_logs(_list_audit_devices(self.source, extra_config))
+        return sandbox
 
 
 def kms_node_environment(environ: Mapping[str, str]) -> dict[str, str]:
@@ -177,11 +217,14 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
             "was started. Set seal_type to the seal type of the source cluster."
         )
     _check_audit_stanzas(source, request.extra_config)
-    _check_audit_paths(source, request.extra_config)
+    nodes = _Nodes(request, environ, source, find_obstacle())
+    if nodes.obstacle:
+        _check_audit_paths(source, request.extra_config)
     check_isolation(request.must_not_reach, 3.0)
-    result: dict[str, Any] = {
-        "isolation_warning": format_isolation_warning(request.must_not_reach, source["key_counts"])
-    }
+    result: dict[str, Any] = {"isolation_warning": ""}
+    if nodes.obstacle:
+        warning = format_isolation_warning(request.must_not_reach, source["key_counts"])
+        result["isolation_warning"] = f"The restored copy gets no sandbox, because {nodes.obstacle}. {warning}"
     result["stores"] = [store.label for store in request.stores]
     missing: list[Store] = []
     failures: list[CustodesError] = []
@@ -194,15 +237,16 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
                 continue
             result.update(name=manifest["name"], manifest=manifest)
             if not check_mode and (manifest["sha256"], manifest.get("index")) not in verified:
-                result.update(_verify_existing(request, environ, store, manifest, source["index"]))
+                result.update(_verify_existing(nodes, store, manifest))
                 verified.add((manifest["sha256"], manifest.get("index")))
     if missing and not check_mode:
         try:
-            result.update(_create(request, environ, source, missing, failures))
+            result.update(_create(nodes, missing, failures))
         except CustodesError as error:
             error.args = (" ".join(map(str, (error, *failures))),)
             raise
     if failures:
+        failures[0].fields = {"isolation_warning": result["isolation_warning"]}
         has_copies = len(failures) < len(request.stores) and not check_mode
         failures[0].args = (" ".join(map(str, failures)) + (" The other stores have a verified copy." * has_copies),)
         raise failures[0]
@@ -234,10 +278,14 @@ def _check_audit_stanzas(source: ChosenSnapshot, extra_config: str) -> None:
         )
 
 
+def _list_audit_devices(source: ChosenSnapshot, extra_config: str) -> list[dict[str, str]]:
+    devices = known_dependencies(source["manifest"] or {})["audit_devices"] or ()
+    return [*read_stanzas(extra_config).values(), *devices]
+
+
 def _check_audit_paths(source: ChosenSnapshot, extra_config: str) -> None:
     """Raise EscrowError if another user can redirect an audit log, which the ephemeral node opens by name."""
-    devices = known_dependencies(source["manifest"] or {})["audit_devices"] or ()
-    for device in (*devices, *read_stanzas(extra_config).values()):
+    for device in _list_audit_devices(source, extra_config):
         path = device.get("file_path") or ""
         if path.startswith("/") and is_exposed(path):
             raise EscrowError(
@@ -247,20 +295,15 @@ def _check_audit_paths(source: ChosenSnapshot, extra_config: str) -> None:
             )
 
 
-def _create(
-    request: Request,
-    environ: Mapping[str, str],
-    source: ChosenSnapshot,
-    stores: Sequence[Store],
-    failures: list[CustodesError],
-) -> dict[str, Any]:
-    steps = Steps()
+def _create(nodes: _Nodes, stores: Sequence[Store], failures: list[CustodesError]) -> dict[str, Any]:
+    request, source, steps = nodes.request, nodes.source, Steps()
+    marks = {name: value for name, value in get_passport(source).items() if name in MARKS}
     with temporary_directory(request.work_directory) as directory:
         escrow_file = directory / "escrow.snap"
-        with request.create_node(directory / "kms", kms_node_environment(environ)) as node:
+        with nodes.open(directory / "kms", nodes.kms_seal) as node:
             _unused, manifest = migrate(
                 node,
-                request.seal,
+                nodes.kms_seal.stanza,
                 request.source,
                 request.shares,
                 escrow_file,
@@ -268,7 +311,7 @@ def _create(
                 steps,
                 source["sha256"],
             )
-        with request.create_node(directory / "shamir", shamir_node_environment(environ)) as node:
+        with nodes.open(directory / "shamir", nodes.no_seal) as node:
             secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
         with steps.step("Store the escrow snapshot and verify every copy"):
             # The name and taken_at come from the source snapshot, because the escrow snapshot has no newer data.
@@ -280,7 +323,7 @@ def _create(
                 "name": file_name(Origin(f"{manifest['cluster_name'] or 'vault'}-escrow"), taken_at),
                 "taken_at": taken_at.isoformat(timespec="seconds"),
                 "node": None,
-                "escrow_of": {"sha256": source["sha256"], "index": source["index"]},
+                "escrow_of": {"sha256": source["sha256"], "index": source["index"], **marks},
             }
             check_fields(manifest, str(manifest["name"]))
             for store in stores:
@@ -290,10 +333,9 @@ def _create(
     return {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.completed}
 
 
-def _verify_existing(
-    request: Request, environ: Mapping[str, str], store: Store, manifest: Manifest, source_index: int
-) -> dict[str, Any]:
+def _verify_existing(nodes: _Nodes, store: Store, manifest: Manifest) -> dict[str, Any]:
     """Verify an existing escrow snapshot in full, because its manifest alone is not proof. Raise EscrowError."""
+    request, source_index = nodes.request, nodes.source["index"]
     steps, name = Steps(), str(manifest["name"])
     with temporary_directory(request.work_directory) as directory:
         copy = directory / "escrow.snap"
@@ -306,7 +348,7 @@ def _verify_existing(
                 raise EscrowError(f"its Raft index is {index}, but the source snapshot has {source_index}")
             if manifest.get("index") not in (None, index):
                 raise EscrowError(f"its Raft index is {index}, but its manifest has {manifest['index']}")
-            with request.create_node(directory / "shamir", shamir_node_environment(environ)) as node:
+            with nodes.open(directory / "shamir", nodes.no_seal) as node:
                 secrets = verify_escrow(node, copy, request.shares, request.canaries, request.timeout, steps)
         except CustodesError as error:
             raise EscrowError(

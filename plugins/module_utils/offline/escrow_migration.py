@@ -10,12 +10,15 @@ to a Shamir seal. The recovery keys then become the unseal keys (Vault's documen
 from __future__ import annotations
 
 import ctypes
+import errno
 import os
+import shutil
 import signal
+import socket
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
@@ -37,6 +40,7 @@ from ..vault.secrets import check_secret
 from ..vault.server_log import find_cause, hide_in_server_error
 from .certificate import LOOPBACK, loopback_certificate
 from .node import EphemeralNode
+from .sandbox import Sandbox
 
 TOKEN_TTL = "1h"  # noqa: S105
 """Lifetime of the token that takes the snapshot. The snapshot inevitably contains this token."""
@@ -44,29 +48,43 @@ TOKEN_TTL = "1h"  # noqa: S105
 _PR_SET_PDEATHSIG = 1
 """From linux/prctl.h: send this process a signal when its parent thread ends."""
 
-Seal = Mapping[str, Mapping[str, Any]]
+_FATAL = ("error", "bwrap:", "nsenter:")
+
+Stanza = Mapping[str, Mapping[str, Any]]
+"""The value of ``seal`` in a configuration."""
 
 
 class EscrowNode(EphemeralNode):
-    """A node in the network of the host, where it reaches the KMS. Mutual TLS keeps other local users out.
+    """A node that can restart with another seal. Without a sandbox, mutual TLS keeps other local users out.
 
     Args:
-        directory: New directory for the files of this node. The constructor creates it.
+        directory: Directory for the files of this node. The constructor creates it.
         binary: Path or name of the vault binary.
         environ: Complete environment of the Vault process.
         timeout: Maximum time to wait for the node to reach a state, in seconds.
         extra_config: HCL for a second configuration file.
+        sandbox: A sandbox in `directory`, or None for the network and the files of the host.
     """
 
     _transient = VaultUnreachableError
 
     def __init__(
-        self, directory: Path, binary: str, environ: Mapping[str, str], timeout: float, extra_config: str = ""
+        self,
+        directory: Path,
+        binary: str,
+        environ: Mapping[str, str],
+        timeout: float,
+        extra_config: str = "",
+        sandbox: Optional[Sandbox] = None,
     ) -> None:
-        super().__init__(directory, timeout)
-        self._binary, self._environ, self._extra_config = binary, {**environ, "HOME": str(directory)}, extra_config
+        super().__init__(directory, timeout, sandbox.create_socket if sandbox else socket.socket)
+        self._binary, self._extra_config, self._sandbox = binary, extra_config, sandbox
+        # These are the same directory, as the node and as this process see it.
+        self._home = sandbox.home if sandbox else str(directory)
+        self._files = Path(f"{sandbox.root}{sandbox.home}") if sandbox else directory
+        self._environ = {**environ, "HOME": self._home, **({"TMPDIR": self._home} if sandbox else {})}
         self.address = f"https://{LOOPBACK}:{self._port}"
-        make_directory(directory / "data")
+        make_directory(self._files / "data")
         certificate, key = loopback_certificate(datetime.now(timezone.utc))
         self._certificate, self._key = self._write("ca.pem", certificate), self._write("key.pem", key)
 
@@ -84,21 +102,22 @@ class EscrowNode(EphemeralNode):
         """Return a client for this node."""
         # Proxies set in the environment must not be used for loopback.
         pair = (self._certificate, self._key)
-        return VaultClient(Connection(self.address, self._certificate, client_cert=pair, proxies={}, retries=0), token)
+        connection = Connection(self.address, self._certificate, client_cert=pair, proxies={}, retries=0)
+        return VaultClient(replace(connection, connect=self._open_socket), token)
 
-    def start(self, seal: Seal) -> None:
+    def start(self, seal: Stanza) -> None:
         """Start Vault with this seal stanza (none if empty) and wait for its API. Raise EscrowError if it fails."""
         listener = {
-            "tls_cert_file": self._certificate,
-            "tls_key_file": self._key,
+            "tls_cert_file": f"{self._home}/ca.pem",
+            "tls_key_file": f"{self._home}/key.pem",
             # Otherwise, any local user could initialize the node, and use its root token to write our files.
             "tls_require_and_verify_client_cert": True,
-            "tls_client_ca_file": self._certificate,
+            "tls_client_ca_file": f"{self._home}/ca.pem",
+            "http_read_timeout": f"{self.timeout:.0f}s",
         }
-        config = self._build_config("escrow", str(self.directory / "data"), listener, seal)
-        command = [self._binary, "server", "-config", self._write("vault.json", config)]
+        configs = {"vault.json": self._build_config("escrow", f"{self._home}/data", listener, seal)}
         if self._extra_config:
-            command += ["-config", self._write("extra.hcl", self._extra_config.encode())]
+            configs["extra.hcl"] = self._extra_config.encode()
         parent = os.getpid()
 
         def die_with_parent() -> None:
@@ -107,7 +126,8 @@ class EscrowNode(EphemeralNode):
                 os._exit(1)
 
         try:
-            self._launch(command, env=self._environ, cwd=self.directory, preexec_fn=die_with_parent)
+            command, handles = self._build_command(configs)
+            self._launch(command, env=self._environ, cwd=self.directory, preexec_fn=die_with_parent, pass_fds=handles)
         except OSError as error:
             raise EscrowError(
                 f"Cannot run {self._binary}: {explain(error)}. Install Vault on this host, or set vault_binary to "
@@ -115,10 +135,19 @@ class EscrowNode(EphemeralNode):
             ) from error
         self._wait("respond", lambda: self._read_health().reachable)
 
+    def _build_command(self, configs: Mapping[str, bytes]) -> tuple[list[str], list[int]]:
+        """Return the command and the descriptors that it needs. Raises OSError."""
+        if self._sandbox is None:
+            options = [f"-config={self._write(name, content)}" for name, content in configs.items()]
+            return [self._binary, "server", *options], []
+        if not (path := shutil.which(self._binary, path=self._environ.get("PATH"))):
+            raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
+        return self._sandbox.build_command(os.path.realpath(path), configs)
+
     def log_tail(self) -> str:
         """Return the last warnings and errors of Vault's log, without recognized secrets."""
         lines = self._read_log().splitlines()
-        problems = [line for line in lines if "[ERROR]" in line or "[WARN]" in line or line.lower().startswith("error")]
+        problems = [line for line in lines if "[ERROR]" in line or "[WARN]" in line or line.lower().startswith(_FATAL)]
         return " / ".join(map(hide_in_server_error, (problems or lines)[-4:])) or "(nothing)"
 
     def _read_health(self) -> NodeHealth:
@@ -128,9 +157,9 @@ class EscrowNode(EphemeralNode):
         return EscrowError(f"The ephemeral Vault node {problem}. Its log ends with: {self.log_tail()}")
 
     def _write(self, name: str, content: bytes) -> str:
-        with new_file(self.directory / name, sync=False) as file:
+        with new_file(self._files / name, sync=False) as file:
             file.write(content)
-        return str(self.directory / name)
+        return str(self._files / name)
 
 
 @dataclass
@@ -154,7 +183,7 @@ class Steps:
 
 def migrate(
     node: EscrowNode,
-    seal: Seal,
+    seal: Stanza,
     source: Path,
     shares: Sequence[str],
     dest: Path,

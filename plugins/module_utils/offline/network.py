@@ -10,6 +10,7 @@ Sources: network_namespaces(7), netdevice(7).
 
 from __future__ import annotations
 
+import base64
 import fcntl
 import ipaddress
 import os
@@ -21,7 +22,9 @@ import sys
 import threading
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from http.client import HTTPConnection
 from typing import Optional
+from urllib.parse import unquote, urlsplit
 
 from ..base.errors import RestoredNodeError
 from ..base.text import shorten_output
@@ -103,9 +106,12 @@ class Network:
         os.set_inheritable(handles[0], False)
         return socket.socket(fileno=handles[0])
 
-    def allow(self, address: Address) -> None:
-        """Forward the node's connections to this address to the real host. TLS stays between the two ends."""
-        serve(self._stack, self._bind(address, socket.SOCK_STREAM), lambda inner: _forward(inner, address))
+    def allow(self, address: Address, proxy: str = "") -> None:
+        """Forward the node's connections to this address to the real host. TLS stays between the two ends.
+
+        The node itself must not know the HTTP proxy, through which it could reach every host.
+        """
+        serve(self._stack, self._bind(address, socket.SOCK_STREAM), lambda inner: _forward(inner, address, proxy))
 
     def discard(self, address: Address, kind: int) -> None:
         """Accept and discard what the node sends to this address. Raises OSError."""
@@ -159,14 +165,25 @@ def _shut_down(connection: socket.socket) -> None:
         connection.shutdown(socket.SHUT_RDWR)
 
 
-def _forward(inner: socket.socket, address: Address) -> None:
+def _connect(address: Address, proxy: str) -> socket.socket:
+    if not proxy:
+        return socket.create_connection(address, CONNECT_SECONDS)
+    url = urlsplit(proxy if "://" in proxy else f"http://{proxy}")
+    login = base64.b64encode(unquote(f"{url.username}:{url.password}").encode()).decode()
+    tunnel = HTTPConnection(url.hostname or "", url.port or 80, CONNECT_SECONDS)
+    tunnel.set_tunnel(*address, headers={"Proxy-Authorization": f"Basic {login}"} if url.username else {})
+    tunnel.connect()
+    return tunnel.sock
+
+
+def _forward(inner: socket.socket, address: Address, proxy: str) -> None:
     def copy(source: socket.socket, target: socket.socket) -> None:
         with suppress(OSError):
             while data := source.recv(65536):
                 target.sendall(data)
         _shut_down(target)
 
-    with socket.create_connection(address, CONNECT_SECONDS) as outer:
+    with _connect(address, proxy) as outer:
         outer.settimeout(None)
         upstream = threading.Thread(target=copy, args=(inner, outer), daemon=True)
         upstream.start()

@@ -28,7 +28,6 @@ from ..backup.fetch import FetchResult, fetch
 from ..base.errors import ContentError, CustodesError, RestoredNodeError, VaultAuthError, VaultError
 from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
-from ..base.secret_values import clean_secrets
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import known_dependencies, known_product
 from ..snapshot.passport import Passport
@@ -41,9 +40,10 @@ from ..vault.generate_root import generate_root
 from ..vault.health import NodeHealth, read_health
 from ..vault.key_shares import check_key_shares
 from ..vault.products import OPENBAO
+from ..vault.seal import Seal
 from ..vault.server_log import hide_in_server_error
 from .node_options import SEAL_TYPES, NodeOptions
-from .sandbox import NoSandbox, Sandbox
+from .sandbox import NoSandbox, Sandbox, list_needed_paths
 from .workspace import check_resources
 
 CLIENT_ADDRESS = "192.0.2.1"
@@ -53,7 +53,6 @@ CANDIDATES = 3
 STOP_GRACE_SECONDS = 30.0
 """Seconds to wait for Vault to stop after SIGTERM."""
 
-_INHERITED = ("AWS_", "AZURE_", "GOOGLE_", "VAULT_LICENSE", "VAULT_TRANSIT_SEAL_", "SSL_CERT_")
 _DAMAGED_TABLE = (
     r"\[ERROR\] core: .*failed to (?:read|load|decompress).{0,40}(?:mount|auth|audit) table.*decryption failed"
 )
@@ -87,6 +86,7 @@ class EphemeralNode:
     ) -> None:
         self.directory, self.timeout, self._log = directory, timeout, directory / "server.log"
         self._process: Optional[subprocess.Popen[bytes]] = None
+        self._create_socket = create_socket
         with create_socket() as api, create_socket() as cluster:
             for probe in (api, cluster):
                 probe.bind(("127.0.0.1", 0))
@@ -106,10 +106,29 @@ class EphemeralNode:
 
     def kill(self) -> None:
         """Send SIGKILL to Vault and its child processes."""
-        if self._process is not None and self._process.poll() is None:
+        if self._process is None:
+            return
+        if self._process.poll() is None:
             with suppress(ProcessLookupError):
                 os.killpg(self._process.pid, signal.SIGKILL)
             self._process.wait()
+        # The kernel ends the processes in a sandbox a moment after bwrap. They must not write to removed files.
+        deadline = time.monotonic() + 10
+        with suppress(OSError):
+            while time.monotonic() < deadline:
+                self._open_socket(1).close()
+                time.sleep(0.02)
+
+    def _open_socket(self, timeout: float) -> socket.socket:
+        connection = self._create_socket()
+        try:
+            connection.settimeout(timeout)
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            connection.connect(("127.0.0.1", self._port))
+        except OSError:
+            connection.close()
+            raise
+        return connection
 
     def _read_health(self) -> NodeHealth:
         raise NotImplementedError
@@ -188,18 +207,20 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
     if not (path := shutil.which(binary)):
         raise RestoredNodeError(f"Cannot find {binary}. Nothing was started. Install it, or set vault_binary.")
     check_resources(directory, info.state_size)
+    seal = options.get_seal(info.passport, environ)
+    paths = [*options.read_only_paths, *list_needed_paths(seal, options.extra_config)]
     with ExitStack() as stack:
         sandbox: Union[Sandbox, NoSandbox] = (
             NoSandbox(stack, directory)
             if options.isolation_ensured_by
-            else Sandbox(stack, directory, options.list_allowed(seal_type), options.read_only_paths)
+            else Sandbox(stack, directory, options.list_allowed(seal), paths, seal.get_proxy)
         )
         devices = known_dependencies(manifest)["audit_devices"] or []
         sandbox.discard_audit_logs([*read_stanzas(options.extra_config).values(), *devices])
         node = _RestoredNode(sandbox, directory, options)
         seconds: dict[str, float] = {}
         steps: dict[str, Callable[[], None]] = {
-            "start": lambda: node.start(stack, os.path.realpath(path), info.passport, environ),
+            "start": lambda: node.start(stack, os.path.realpath(path), seal, info.passport),
             "restore": lambda: node.restore(snapshot.path, info.index),
             "unseal": lambda: node.unseal(seal_type),
             "log in": node.log_in,
@@ -250,11 +271,8 @@ class _RestoredNode(EphemeralNode):
         self._admin = VaultClient(Connection(url, timeout=options.restore_timeout, retries=0, connect=self._connect))
 
     def _connect(self, timeout: float) -> socket.socket:
-        connection = self._sandbox.create_socket()
+        connection = self._open_socket(timeout)
         try:
-            connection.settimeout(timeout)
-            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            connection.connect(("127.0.0.1", self._port))
             # Source: HAProxy's description of the PROXY protocol, version 1.
             connection.sendall(f"PROXY TCP4 {CLIENT_ADDRESS} 127.0.0.1 1 {self._port}\r\n".encode())
         except OSError:
@@ -262,7 +280,7 @@ class _RestoredNode(EphemeralNode):
             raise
         return connection
 
-    def start(self, stack: ExitStack, binary: str, passport: Passport, environ: Mapping[str, str]) -> None:
+    def start(self, stack: ExitStack, binary: str, seal: Seal, passport: Passport) -> None:
         options, seal_type = self._options, passport["seal_type"]
         home, timeout = self._sandbox.home, f"{self.timeout:.0f}s"
         listener = {
@@ -271,16 +289,10 @@ class _RestoredNode(EphemeralNode):
             "http_read_timeout": timeout,
             "max_request_duration": timeout,
         }
-        seal = (
-            {}
-            if seal_type == "shamir"
-            else {seal_type: {**options.seal_options, **clean_secrets(options.seal_credentials)}}
-        )
-        configs = {"node.json": self._build_config("restored", home, listener, seal)}
+        configs = {"node.json": self._build_config("restored", home, listener, seal.stanza)}
         configs.update({"extra.hcl": options.extra_config.encode()} if options.extra_config else {})
         command, handles = self._sandbox.build_command(binary, configs)
-        inherited = {name: value for name, value in environ.items() if name.startswith(_INHERITED)}
-        inherited.update(PATH=environ.get("PATH", os.defpath), HOME=home, TMPDIR=home)
+        inherited = {**seal.node_environment, "PATH": os.environ.get("PATH", os.defpath), "HOME": home, "TMPDIR": home}
         try:
             self._launch(command, env=inherited, pass_fds=handles)
         except OSError as error:
@@ -293,15 +305,6 @@ class _RestoredNode(EphemeralNode):
             operator.unseal(self._admin, keys["unseal_keys_b64"])
         self._admin.token = keys["root_token"]
         self.wait_active()
-
-    def kill(self) -> None:
-        super().kill()
-        # The kernel ends the processes in the sandbox a moment after bwrap. They must not write to removed files.
-        deadline = time.monotonic() + 10
-        with suppress(OSError):
-            while time.monotonic() < deadline:
-                self._connect(1).close()
-                time.sleep(0.02)
 
     def restore(self, path: Path, index: int) -> None:
         before = self._read_health()

@@ -8,12 +8,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from pathlib import Path
-from typing import Any, Optional
-from urllib.parse import urlsplit
+from typing import Any
 
 from ..base.durations import SECONDS
 from ..base.errors import ConfigError
 from ..base.secret_values import clean_secrets
+from ..snapshot.passport import Passport
+from ..vault.seal import Seal, select_sdk_variables
 from .network import Address, parse_address
 from .workspace import get_default_directory
 
@@ -75,15 +76,11 @@ class NodeOptions:
         """The work directory."""
         return Path(self.work_directory) if self.work_directory else get_default_directory()
 
-    def list_allowed(self, seal_type: str) -> set[Address]:
-        """Return the addresses that the node may reach: `allowed_hosts`, and the KMS that the seal options name."""
-        seal = self.seal_options
-        url = urlsplit(str(seal.get("endpoint") or seal.get("address") or ""))
-        default: Optional[str] = {
-            "awskms": f"kms.{seal.get('region', 'us-east-1')}.amazonaws.com:443",
-            "azurekeyvault": f"{seal.get('vault_name')}.vault.azure.net:443",
-            "gcpckms": "cloudkms.googleapis.com:443",
-        }.get(seal_type)
-        if url.hostname and seal_type != "shamir":
-            default = url.netloc if ":" in url.netloc else f"{url.netloc}:{80 if url.scheme == 'http' else 443}"
-        return set(filter(None, map(parse_address, (*self.allowed_hosts, default or ""))))
+    def get_seal(self, passport: Passport, environ: Mapping[str, str]) -> Seal:
+        """Return the seal of a node for the snapshot with this passport."""
+        stanza = {**self.seal_options, **clean_secrets(self.seal_credentials)}
+        return Seal.resolve(passport["seal_type"], stanza, select_sdk_variables(environ), passport["key_id"])
+
+    def list_allowed(self, seal: Seal) -> set[Address]:
+        """Return the addresses that the node may reach: `allowed_hosts`, and the services of its seal."""
+        return set(filter(None, map(parse_address, (*self.allowed_hosts, *seal.list_hosts()))))

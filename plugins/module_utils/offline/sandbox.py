@@ -12,13 +12,17 @@ from __future__ import annotations
 import os
 import shutil
 import socket
-from collections.abc import Iterable, Mapping, Sequence
+import subprocess
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from ..base.errors import RestoredNodeError
 from ..base.memory_files import write_to_memory
 from ..base.paths import make_directory, open_private_directory
+from ..base.text import shorten_output
+from ..vault.config_changes import read_settings
+from ..vault.seal import Seal
 from .network import NO_NAMESPACES, Address, Network, drain, parse_address, serve
 
 SYSTEM_PATHS = (
@@ -33,15 +37,51 @@ SYSTEM_PATHS = (
 _MAX_SINKS = 32
 
 
+def find_obstacle() -> str:
+    """Return why this user cannot have a sandbox on this host, or ""."""
+    if not shutil.which("bwrap"):
+        return "the package bubblewrap is not installed"
+    try:
+        with ExitStack() as stack:
+            command = [
+                *Network(stack).enter,
+                "bwrap",
+                "--unshare-pid",
+                "--ro-bind",
+                "/",
+                "/",
+                "--proc",
+                "/proc",
+                "true",
+            ]
+            # pylint: disable-next=ansible-bad-function
+            trial = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    except (RestoredNodeError, OSError):
+        return "a network namespace cannot be created, which needs root or unprivileged user namespaces"
+    return f"bubblewrap fails: {shorten_output(os.fsdecode(trial.stderr))}" if trial.returncode else ""
+
+
+def list_needed_paths(seal: Seal, extra_config: str) -> list[str]:
+    """Return the paths of this host that a seal and the rest of a configuration name, and that a sandbox lacks."""
+    settings = read_settings(extra_config)
+    named = [*seal.list_files(), *(settings.get(name, "") for name in ("plugin_directory", "license_path"))]
+    system = tuple(f"{path}/" for path in SYSTEM_PATHS)
+    # A link in a directory of the system is already there, but its target may not be.
+    paths = [os.path.realpath(path) if path.startswith(system) else path for path in named if os.path.isabs(path)]
+    return [path for path in dict.fromkeys(paths) if os.path.exists(path) and not path.startswith(system)]
+
+
 class Sandbox:
     """An isolated place for one server. Everything in it ends with `stack`, except for the files in `directory`.
 
     Args:
         allowed: the only addresses outside that the server can reach.
         read_only_paths: further files and directories of the host that the server can read.
+        get_proxy: returns the HTTP proxy for an allowed host, or "".
 
     Attributes:
         home: the directory for the server's data, as the server sees it.
+        root: the server's root directory, as the host sees it.
 
     Raises:
         RestoredNodeError: namespaces are not available.
@@ -50,7 +90,12 @@ class Sandbox:
     home = "/.node"
 
     def __init__(
-        self, stack: ExitStack, directory: Path, allowed: Iterable[Address], read_only_paths: Sequence[str]
+        self,
+        stack: ExitStack,
+        directory: Path,
+        allowed: Iterable[Address],
+        read_only_paths: Sequence[str],
+        get_proxy: Callable[[str], str] = lambda _host: "",
     ) -> None:
         if not shutil.which("bwrap"):
             raise RestoredNodeError(f"Cannot isolate the restored node: bwrap is not installed. {NO_NAMESPACES}")
@@ -58,8 +103,8 @@ class Sandbox:
         self._network = Network(stack)
         self.create_socket = self._network.create_socket
         for address in allowed:
-            self._network.allow(address)
-        root = directory / "root"
+            self._network.allow(address, get_proxy(address[0]))
+        root = self.root = directory / "root"
         for path in (self.home, "/dev/shm"):  # noqa: S108 - inside the sandbox
             make_directory(f"{root}{path}")
         self._discard_unix("/dev/log", socket.SOCK_DGRAM)
@@ -89,7 +134,7 @@ class Sandbox:
         serve(self._stack, sink, drain)
 
     def build_command(self, binary: str, configs: Mapping[str, bytes]) -> tuple[list[str], list[int]]:
-        """Return the command that starts the server, and the descriptors that it needs. Call this once."""
+        """Return the command that starts the server, and the descriptors that it needs, for one start."""
         hosts = "".join(f"{address} {name}\n" for name, address in self._network.hosts.items())
         files = {"/etc/hosts": hosts.encode(), **{f"/.config/{name}": text for name, text in configs.items()}}
         handles = {path: write_to_memory(self._stack, content) for path, content in files.items()}

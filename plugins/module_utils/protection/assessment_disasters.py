@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
+from ..backup.escrows import Fit, compare_keys
 from ..base.times import format_time
 from ..offline.node_options import SEAL_TYPES
 from ..recovery.restore.risks import find_login_problem
@@ -196,9 +197,9 @@ def lose_seal_key(estate: Estate) -> Verdict:
         return estate.unknown(cluster.seal)
     if cluster.seal == "shamir":
         return _lose_key_share(estate)
-    escrows = [one for one in estate.stores if isinstance(one.snapshot, Snapshot) and one.snapshot.is_escrow]
-    if escrows:
-        verdict = min((judge_restore(estate, store, any_age=True) for store in escrows), key=rank)
+    snapshots = [(store, store.snapshot) for store in estate.stores if isinstance(store.snapshot, Snapshot)]
+    if verdicts := [_open_with_escrow(estate, store, snapshot) for store, snapshot in snapshots if snapshot.is_escrow]:
+        verdict = min(verdicts, key=rank)
         return replace(verdict, why=f"On nodes without a seal: {verdict.why}")
     why = f"Recovery key shares cannot replace the key of the {cluster.seal} seal."
     if estate.has_other_storage:
@@ -213,6 +214,21 @@ def lose_seal_key(estate: Estate) -> Verdict:
         return Verdict(FAILS, ALL, f"{why}, and the cluster has none.", fixes.create_recovery_keys())
     why += " No store has an escrow snapshot. If another one does, set vault_escrow_stores."
     return Verdict(FAILS, ALL, why, fixes.escrow(estate.key_id))
+
+
+def _open_with_escrow(estate: Estate, store: Backups, escrow: Snapshot) -> Verdict:
+    """Return the outcome of a recovery with this escrow snapshot, with the age of the newest data that it opens."""
+    verdict, today = judge_restore(estate, store, any_age=True), estate.cluster.keys
+    if verdict.verdict != SURVIVES or isinstance(today, Unknown):
+        return verdict
+    if escrow.opened:
+        name, taken_at = escrow.opened
+        why = f"The escrow snapshot {escrow.name} in {store.label} opens {name}."
+        verdict = replace(verdict, why=why, seconds_at_risk=max(round(estate.now - taken_at), 0))
+    fit = compare_keys(escrow.manifest, today)
+    if fit is Fit.CURRENT:
+        return verdict
+    return replace(verdict, why=f"{verdict.why} It {fit.value}.", fix=estate.fixes.escrow(estate.key_id))
 
 
 def _lose_key_share(estate: Estate) -> Verdict:

@@ -159,6 +159,7 @@ class Snapshot:
         proven_at: time at which a snapshot with these keys was last restored, or 0.
         newer: name of a newer snapshot that the recovery passes over because it has no manifest.
         tampering: see `FetchResult`.
+        opened: for an escrow snapshot, the name and the time of the newest snapshot that it is known to open.
     """
 
     name: str
@@ -170,6 +171,7 @@ class Snapshot:
     proven_at: float = 0
     newer: str = ""
     tampering: str = ""
+    opened: tuple[str, float] | None = None
 
     @property
     def is_escrow(self) -> bool:

@@ -13,10 +13,10 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 from urllib.parse import quote
 
+from ..backup.escrows import locate_escrow
 from ..vault.products import OPENBAO
 from .assessment_facts import Backups, Cluster, Lock, Regions
 from .assessment_places import KEY_ARN, PORTABLE_SEALS, Places
-from .assessment_stores import locate_escrow
 
 COLLECTION = "custodes.security_dr"
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}

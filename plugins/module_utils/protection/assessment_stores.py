@@ -11,10 +11,11 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timezone
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
-from ..backup.catalog import MAX_COMPARED, sort_newest_first
+from ..backup.catalog import MAX_COMPARED, order, sort_newest_first
 from ..backup.clusters import read_keys
+from ..backup.escrows import locate_escrow
 from ..backup.fetch import FetchResult, preview
 from ..backup.inventory import take_inventory
 from ..backup.restore_tests import PASSED, read_restore_test
@@ -22,6 +23,7 @@ from ..base.errors import CustodesError, FileError, MixedClustersError, RefusedE
 from ..base.times import parse_time
 from ..recovery.engine.settings import Settings
 from ..recovery.restore.choice import choose_in_stores
+from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, predict_by_marks
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.base import Store
@@ -34,7 +36,6 @@ from .assessment_locks import observe_lock
 MAX_DOWNLOAD = 256 * 2**20
 """Size in bytes of the largest snapshot to verify. The limit keeps an assessment within seconds."""
 
-ESCROW_FOLDER = "escrow"
 
 _SHOWN_OPTIONS = (
     *("type", "path", "bucket", "container", "prefix", "endpoint_url", "region", "vault_region", "addressing_style"),
@@ -42,23 +43,48 @@ _SHOWN_OPTIONS = (
 )
 
 
+class _Observed(NamedTuple):
+    """The facts of a store, and the recovery's choice in it."""
+
+    backups: Backups
+    found: FetchResult | None = None
+
+    @property
+    def is_escrow(self) -> bool:
+        return isinstance(self.backups.snapshot, Snapshot) and self.backups.snapshot.is_escrow
+
+
 def observe_stores(stores: Sequence[Mapping[str, Any] | str], cluster: Cluster, now: float) -> list[Backups]:
     """Return the facts of each store, and of its folder for escrow snapshots. Raises StoreError for invalid options."""
-    found = []
+    observed = []
     for store in stores:
         options = {name: value for name, value in parse_store(store).items() if value is not None}
-        found.append(_observe(options, now))
-        if cluster.seal != "shamir" and not isinstance(found[-1].snapshot, Unknown):
+        observed.append(_observe(options, now))
+        if cluster.seal != "shamir" and not isinstance(observed[-1].backups.snapshot, Unknown):
             escrow = _observe(locate_escrow(options), now)
-            found += [escrow] if _may_have_escrow(escrow) else []
+            observed += [escrow] if _may_have_escrow(escrow.backups) else []
+    ordinary = [one.found for one in observed if one.found and not one.is_escrow]
+    found = [_add_opened(one, ordinary) for one in observed]
     return list({one.label: one for one in found}.values())
 
 
-def locate_escrow(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options of the folder in a store in which an assessment finds escrow snapshots."""
-    if options["type"] == "filesystem":
-        return {**options, "path": os.path.join(options["path"], ESCROW_FOLDER)}
-    return {**options, "prefix": f"{options.get('prefix', '').strip('/')}/{ESCROW_FOLDER}".lstrip("/")}
+def _add_opened(observed: _Observed, ordinary: Sequence[FetchResult]) -> Backups:
+    """Add to an escrow snapshot the newest snapshot that a recovery would open with it."""
+    backups, escrow = observed
+    snapshot = backups.snapshot
+    if not (escrow and isinstance(snapshot, Snapshot) and snapshot.is_escrow):
+        return backups
+    combinable = [
+        found
+        for found in ordinary
+        if not find_obstacle(found.manifest or {}, get_passport(found.to_dict()), snapshot.passport)
+    ]
+    copies = sorted((copy for found in combinable for copy in found.alternatives), key=order, reverse=True)
+    with suppress(FileError):
+        if copy := find_newest_opened(escrow.copy, copies, predict_by_marks(snapshot.manifest)):
+            opened = (copy.entry.name, copy.entry.taken_at.timestamp())
+            return replace(backups, snapshot=replace(snapshot, opened=opened))
+    return backups
 
 
 def _may_have_escrow(folder: Backups) -> bool:
@@ -68,10 +94,13 @@ def _may_have_escrow(folder: Backups) -> bool:
     return isinstance(snapshot, Snapshot) and snapshot.is_escrow
 
 
-def _observe(options: Mapping[str, Any], now: float) -> Backups:
+def _observe(options: Mapping[str, Any], now: float) -> _Observed:
     store = open_store(options)
     shown = {name: options[name] for name in _SHOWN_OPTIONS if name in options}
-    without = partial(Backups, store.label, shown)
+
+    def without(reason: NoSnapshot | Unknown) -> _Observed:
+        return _Observed(Backups(store.label, shown, reason))
+
     if options["type"] == "filesystem" and not os.path.isdir(options["path"]):
         return without(Unknown(f"{store.label} is not a directory on this machine."))
     moment = datetime.fromtimestamp(now, timezone.utc)
@@ -91,7 +120,7 @@ def _observe(options: Mapping[str, Any], now: float) -> Backups:
     snapshot = _describe(found)
     if isinstance(snapshot, Unknown):
         return without(snapshot)
-    return observe_lock(Backups(store.label, shown, snapshot, rejected), store, options)
+    return _Observed(observe_lock(Backups(store.label, shown, snapshot, rejected), store, options), found)
 
 
 def _find_unread(store: Store, now: datetime) -> Unknown | None:
@@ -140,7 +169,7 @@ def _describe(found: FetchResult) -> Snapshot | Unknown:
     if not snapshot.was_read:
         try:
             # This shows that the snapshot can be read, and older manifests lack parts of the passport.
-            passport = read_keys(found.copy)
+            passport = read_keys(found.copy).passport
         except (FileError, SnapshotError) as error:
             return _describe_failure(error)
         # The namespaces come after the part that was read.

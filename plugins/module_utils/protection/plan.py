@@ -39,6 +39,7 @@ SETTINGS = (
         "vault_protect_key_shares",
         "vault_protect_prove_again",
         "vault_failover_command",
+        "vault_escrow_stores",
         "vault_snapshot_on_calendar",
         "vault_snapshot_vault",
         "vault_snapshot_destinations",
@@ -445,6 +446,10 @@ class Preparation:
         variables: Options = {
             "vault_recovery_store": list(map(storage.for_recovery, stores)),
             "vault_recovery_canaries": [CANARY],
+            "vault_escrow_stores": [
+                storage.for_recovery(store)
+                for store in parse_stores(self.settings.get("vault_escrow_stores"), "vault_escrow_stores")
+            ],
             "vault_recovery_rpo": shared["vault_rpo"],
             "vault_recovery_kubernetes": connection.kubernetes,
             "vault_secrets_node": self._seal_options and {"seal_options": self._seal_options},

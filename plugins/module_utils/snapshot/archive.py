@@ -152,6 +152,11 @@ class SnapshotReader:
                 break
         return self._entries.passport.finish()
 
+    @property
+    def key_entries(self) -> dict[bytes, bytes]:
+        """Those of `passport.KEY_ENTRIES` that were read so far, as `PassportCollector.add_entry` has got them."""
+        return self._entries.passport.entries
+
     def _guard(self, step: Callable[..., None], *args: bytes) -> None:
         if self._error:
             raise self._error

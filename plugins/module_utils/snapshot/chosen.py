@@ -35,6 +35,7 @@ class ChosenSnapshot(TypedDict, total=False):
     passport: object
     rekey: str | None
     tampering: str
+    escrow: str
     restore_test: RestoreTest | None
     store_clock_offset: int | None
     rejected: list[dict[str, str]]

@@ -35,7 +35,9 @@ def is_wrapped(file: IO[bytes]) -> bool:
     return file.seekable() and _is_wrapped(os.pread(file.fileno(), _START_SIZE, 0))
 
 
-class _ChunkFile:
+class ChunkFile:
+    """Chunks of bytes as a file that gzip can read."""
+
     def __init__(self, chunks: Iterable[bytes]) -> None:
         self._chunks, self._chunk = filter(None, chunks), io.BytesIO()
 
@@ -61,7 +63,7 @@ def unwrap(chunks: Iterable[bytes]) -> Iterator[bytes]:
         yield from chain([start], rest)
         return
     try:
-        with gzip.GzipFile(fileobj=_ChunkFile(chain([start], rest)), mode="rb") as file:
+        with gzip.GzipFile(fileobj=ChunkFile(chain([start], rest)), mode="rb") as file:
             while data := file.read1(_READ_SIZE):
                 yield data
     except GZIP_ERRORS as error:

@@ -43,6 +43,33 @@ def shares_match(key_shares: Sequence[str], key_check: str) -> bool | None:
     return key_check_value(nonce + AESGCM(key).encrypt(nonce, _TEMPLATE, None)) == key_check
 
 
+def decrypt_root_key(key_shares: Sequence[str], ciphertext: bytes) -> bytes | None:
+    """Return the root key, or None if the key shares do not decrypt it. Raises ImportError without cryptography."""
+    try:
+        key = _combine(list({_decode(share.strip()) for share in key_shares}))
+    except ValueError:
+        return None
+    text = _decrypt(key, ciphertext, None)
+    return base64.b64decode(text[2:-2]) if text and len(text) == len(_TEMPLATE) else None
+
+
+def opens_entry(root_key: bytes, name: bytes, value: bytes) -> bool:
+    """Return whether the root key decrypts a storage entry. Source: Vault's vault/barrier_aes_gcm.go."""
+    # The value starts with four bytes for the term and one for the version. Version 2 authenticates the name.
+    has_name = value[4:5] == b"\x02"
+    return _decrypt(root_key, value[5:], name if has_name else None) is not None
+
+
+def _decrypt(key: bytes, ciphertext: bytes, associated: bytes | None) -> bytes | None:
+    from cryptography.exceptions import InvalidTag  # noqa: PLC0415 - backups do not need it
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # noqa: PLC0415
+
+    try:
+        return AESGCM(key).decrypt(ciphertext[:_NONCE], ciphertext[_NONCE:], associated)
+    except (InvalidTag, ValueError):
+        return None
+
+
 def _decode(share: str) -> bytes:
     return bytes.fromhex(share) if len(share) >= 2 * _KEY else base64.b64decode(share, validate=True)
 

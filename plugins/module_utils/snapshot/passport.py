@@ -27,6 +27,7 @@ SCHEMA = {
     "key_generation": str,
     "key_check": str,
     "recovery_key_mark": str,
+    "root_key_mark": str,
     "cluster_mark": str,
     "product": str,
     "nodes": [str],
@@ -38,11 +39,12 @@ SCHEMA = {
 }
 
 SEAL, RECOVERY, STORED_KEYS = b"core/seal-config", b"core/recovery-config", b"core/hsm/barrier-unseal-keys"
+KEYRING = b"core/keyring"
 _SHAMIR_KEY, _RECOVERY_KEY = b"core/shamir-kek", b"core/recovery-key"
 _WRAPPING_KEY = b"core/wrapping/jwtkey"
 """A cluster writes this entry once. It sorts after all other entries that describe the seal and the product."""
-KEY_ENTRIES = frozenset({SEAL, RECOVERY, STORED_KEYS, _SHAMIR_KEY, _RECOVERY_KEY, _WRAPPING_KEY})
-"""Entries whose values the passport needs."""
+KEY_ENTRIES = frozenset({SEAL, RECOVERY, STORED_KEYS, KEYRING, _SHAMIR_KEY, _RECOVERY_KEY, _WRAPPING_KEY})
+"""Entries whose values the passport or `keys.Keys` needs."""
 
 MAX_KEY_ENTRY_BYTES = 2**20
 """Larger entries are ignored. This is Vault's default limit."""
@@ -70,6 +72,7 @@ class Passport(TypedDict):
     key_generation: str
     key_check: str
     recovery_key_mark: str
+    root_key_mark: str
     cluster_mark: str
     product: str
     nodes: list[str]
@@ -84,7 +87,7 @@ class PassportCollector:
     """Collect the passport while a snapshot is read. The memory usage does not depend on the size of the snapshot."""
 
     def __init__(self) -> None:
-        self._entries: dict[bytes, bytes] = {}
+        self.entries: dict[bytes, bytes] = {}
         self._lists: dict[str, list[str]] = {name: [] for name in _LISTS.values()}
         self._leases: dict[bytes, int] = {}
         self._sealed_namespaces = 0
@@ -93,11 +96,11 @@ class PassportCollector:
     @property
     def has_keys(self) -> bool:
         """Whether the rest of the snapshot can add only leases, quotas and namespaces."""
-        return _WRAPPING_KEY in self._entries
+        return _WRAPPING_KEY in self.entries
 
     def add_entry(self, key: bytes, value_field: bytes) -> None:
         """Keep one of KEY_ENTRIES. `value_field` is the part of the protobuf message after the key."""
-        self._entries[key] = value_field
+        self.entries[key] = value_field
 
     def add_nodes(self, configuration: object) -> None:
         """Keep the Raft configuration in meta.json."""
@@ -139,19 +142,19 @@ class PassportCollector:
 
     def finish(self) -> Passport:
         """Return the passport, with the fields of SCHEMA. Values that cannot be read are empty or zero."""
-        entries = self._entries
+        entries = self.entries
         passport: dict[str, Any] = {**self._lists, "sealed_namespaces": self._sealed_namespaces}
         passport["leases"] = {path.decode(errors="replace"): count for path, count in self._leases.items()}
         with suppress(LookupError, TypeError, ValueError):
-            passport["seal_type"] = load_json(_read_field(entries[SEAL], 2))["type"]
-            config = load_json(_read_field(entries[SEAL if passport["seal_type"] == "shamir" else RECOVERY], 2))
+            passport["seal_type"] = load_json(read_field(entries[SEAL], 2))["type"]
+            config = load_json(read_field(entries[SEAL if passport["seal_type"] == "shamir" else RECOVERY], 2))
             passport.update(threshold=config["secret_threshold"], shares=config.get("secret_shares"))
         with suppress(LookupError, ValueError):
             # The value is a BlobInfo of go-kms-wrapping: field 1 is the ciphertext, and field 5.3 is the key ID.
             if passport.get("seal_type") == "shamir":
-                passport["key_check"] = key_check_value(_read_field(entries[STORED_KEYS], 2, 1))
+                passport["key_check"] = key_check_value(read_field(entries[STORED_KEYS], 2, 1))
             else:
-                passport["key_id"] = _read_field(entries[STORED_KEYS], 2, 5, 3).decode()
+                passport["key_id"] = read_field(entries[STORED_KEYS], 2, 5, 3).decode()
         # If the cluster uses auto-unseal, a rekey changes only the recovery key. A new root key does not change the key
         # shares, so it does not start a new key generation.
         names = (STORED_KEYS, _SHAMIR_KEY) if passport.get("seal_type") == "shamir" else (_RECOVERY_KEY,)
@@ -159,6 +162,7 @@ class PassportCollector:
             passport["key_generation"] = _mark(keys)
         # An escrow snapshot keeps the recovery key of its source, although it has a key generation of its own.
         passport["recovery_key_mark"] = _mark(entries.get(_RECOVERY_KEY, b""))
+        passport["root_key_mark"] = _mark(entries.get(STORED_KEYS, b""))
         passport["cluster_mark"] = _mark(entries.get(_WRAPPING_KEY, b""))
         if len(self._products) == 1:
             [passport["product"]] = self._products
@@ -190,7 +194,7 @@ def is_root_lease_path(path: str) -> bool:
     return path not in ("", OTHER) and not path.startswith("namespaces/")
 
 
-def _read_field(message: bytes, *numbers: int) -> bytes:
+def read_field(message: bytes, *numbers: int) -> bytes:
     """Return a nested, length-delimited protobuf field. Raises IndexError (missing) or ValueError (malformed)."""
     for number in numbers:
         tag = start = end = 0

@@ -29,8 +29,11 @@ FIELD: Final = "age"
 PUBLIC_FIELDS = (
     *("format", "name", "taken_at", "index", "term", "size", "sha256"),
     *("cluster_id", "seal_type", "key_counts", "flagged", "recipients", "site", "site_generation", "rpo_seconds"),
+    "escrow_of",
 )
 """The fields that the backup's retention and its comparison of snapshots need."""
+_PUBLIC_MARKS = ("key_generation", "root_key_mark", "recovery_key_mark")
+"""Hashes of encrypted keys in the passport. They show only that a key has changed."""
 
 _CHUNK = 2**20
 _NOT_A_SNAPSHOT = re.compile(r"recovery-lock-.*|.*\.restore-test\.snap")
@@ -171,7 +174,7 @@ class EncryptedStore:
         if name in self._written:
             sealed = base64.b64encode(self._age.encrypt(json.dumps(manifest).encode(), self._recipients)).decode()
             public = {key: manifest[key] for key in PUBLIC_FIELDS if key in manifest}
-            passport = {"key_generation": (manifest.get("passport") or {}).get("key_generation")}
+            passport = {mark: (manifest.get("passport") or {}).get(mark) for mark in _PUBLIC_MARKS}
             sha256, size = self._written[name]
             manifest = {**public, "passport": passport, "stored_size": size, "stored_sha256": sha256, FIELD: sealed}
         self._store.write_manifest(name, manifest)

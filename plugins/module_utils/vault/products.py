@@ -101,6 +101,11 @@ def parse_version(version: Optional[str]) -> tuple[int, ...]:
     return tuple(int(number) for number in re.findall(r"\d{1,18}", (version or "").partition("+")[0])[:3])
 
 
+def is_enterprise(version: str) -> bool:
+    """Return whether a version, such as ``1.21.0+ent.hsm``, is one of Vault Enterprise."""
+    return version.partition("+")[2].startswith("ent")
+
+
 def detect_product(version: Optional[str], health: Mapping[str, Any]) -> Optional[str]:
     """Return VAULT or OPENBAO, or None if neither the version nor the field ``enterprise`` is reported.
 

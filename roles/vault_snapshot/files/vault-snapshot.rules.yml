@@ -108,6 +108,18 @@ groups:
             is impossible. The reason is in the journal of custodes-standby.service on these hosts.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-standby-site-lagging.md
 
+      - alert: VaultEscrowOutdated
+        expr: vault_snapshot_escrow_outdated == 1
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The escrow snapshot of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} is outdated.
+          description: >-
+            The root key or the recovery keys have changed. If the seal key is lost, today's key shares may not recover the newest
+            snapshot. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-escrow-outdated.md
+
       - alert: VaultRestoreTestFailed
         expr: vault_snapshot_restore_result{result="passed"} == 0
         keep_firing_for: 1m

@@ -114,8 +114,9 @@ def test_a_path_from_the_manifest_is_no_argument_of_bwrap(tmp_path: Path, monkey
 
 def test_the_node_reaches_only_its_kms_by_default() -> None:
     options = NodeOptions(seal_options={"region": "eu-west-1"})
-    assert options.list_allowed("awskms") == {("kms.eu-west-1.amazonaws.com", 443)}
-    assert options.list_allowed("static") == set()
+    seals = {kind: options.get_seal({"seal_type": kind, "key_id": ""}, {}) for kind in ("awskms", "static")}
+    assert options.list_allowed(seals["awskms"]) == {("kms.eu-west-1.amazonaws.com", 443)}
+    assert options.list_allowed(seals["static"]) == set()
 
 
 def test_a_snapshot_that_does_not_fit_is_refused(tmp_path: Path) -> None:

@@ -226,12 +226,14 @@ def make_connection(
 
 
 def _make_redactor(settings: Settings) -> Redactor:
-    return Redactor({"stores": settings.stores, "url": settings.transit_url, "command": settings.log_command})
+    stores = [*settings.stores, *settings.escrow_stores]
+    return Redactor({"stores": stores, "url": settings.transit_url, "command": settings.log_command})
 
 
 def hide_secrets(settings: Settings, message: str) -> str:
     """Return a message without the secrets of the settings, because a server can quote them."""
-    nested = [options.get(name) for options in (settings.auth, *settings.stores) for name in _SECRET_OPTIONS]
+    sources = (settings.auth, *settings.stores, *settings.escrow_stores)
+    nested = [options.get(name) for options in sources for name in _SECRET_OPTIONS]
     secrets = list_values([settings.shares, settings.target_key_shares, settings.target_token, nested])
     secrets += list_values(settings.typed_token or "")
     secrets += list_values([*map(clean_secret, secrets)])

@@ -46,6 +46,7 @@ class Settings:
     Attributes:
         hosts: the hosts that may run the nodes.
         production: the hosts of both sites, on which the source cluster may still run.
+        escrow_stores: the variable vault_escrow_stores.
         drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
         quorum: whether to recover the quorum. The other ``quorum_`` options are variables of the role vault_quorum.
         failover_to: the site that a failover makes active. See `for_failover`.
@@ -66,6 +67,7 @@ class Settings:
     namespace: str = ""
     store: dict[str, Any] = field(default_factory=dict)
     other_stores: list[dict[str, Any]] = field(default_factory=list)
+    escrow_stores: list[dict[str, Any]] = field(default_factory=list)
     age_identity: str = ""
     snapshot_candidates: int = 3
     seal: str = ""
@@ -117,10 +119,13 @@ class Settings:
 
     @property
     def stores(self) -> list[dict[str, Any]]:
-        """All stores. Those that are encrypted and have no private key of their own get the common one."""
+        """All stores of ordinary snapshots."""
+        return [self.add_age_key(store) for store in (self.store, *self.other_stores)]
+
+    def add_age_key(self, store: dict[str, Any]) -> dict[str, Any]:
+        """Return a store. If it is encrypted and has no private key of its own, it gets the common one."""
         identity = self.age_identity or self.typed_age_identity
-        stores = [self.store, *self.other_stores]
-        return [{**one, "age_identity": identity} if identity and needs_age_key(one) else one for one in stores]
+        return {**store, "age_identity": identity} if identity and needs_age_key(store) else store
 
     @property
     def shares(self) -> list[str]:

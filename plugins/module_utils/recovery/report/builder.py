@@ -133,5 +133,10 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
         node_problems.append("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
     if tampering := (journal.get("chosen") or {}).get("tampering"):
         node_problems.append(tampering)
+    if (journal.get("snapshot") or {}).get("escrow"):
+        node_problems.append(
+            "The cluster has a Shamir seal now, and needs the recovery key shares at every restart. To return to a "
+            "KMS, follow the runbook vault-kms-lost.md."
+        )
     node_problems += (journal.get("failover") or {}).get("actions", ())
     return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]

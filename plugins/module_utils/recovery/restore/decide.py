@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ...base.errors import CustodesError
+from ...snapshot.passport import get_passport
 from ..common.failure_steps import FailureStep, decide_after_failure, describe_failure
 from ..common.prompts import lacks_key_shares
 from ..engine.context import Context, Observe
@@ -69,11 +70,13 @@ def _preflight(journal: Journal, settings: Settings, observe: Observe) -> Iterat
     # The plan needs the answers of the first node, and such a node gives none.
     if progress.is_half_initialized and can_set_aside(journal, run.nodes[:1]) and not run.check_mode:
         yield Step.SET_ASIDE_FIRST
+    yield from _replace_lost_seal(journal, settings)
     yield Step.PLAN
     if run.action == NOTHING:
         return
     if lacks_key_shares(run, settings):
-        yield Step.ASK_KEY_SHARES
+        if Step.ASK_RECOVERY_SHARES.code not in run.done:
+            yield Step.ASK_KEY_SHARES
         # The operator may need minutes. Meanwhile, the source cluster can become reachable again.
         if progress.origin_urls and run.action != VERIFY:
             yield Step.QUERY_ORIGIN
@@ -84,6 +87,18 @@ def _preflight(journal: Journal, settings: Settings, observe: Observe) -> Iterat
             yield Step.QUERY_ORIGIN_AGAIN
     if progress.plan.set_aside and not run.check_mode:
         yield Step.SET_ASIDE
+
+
+def _replace_lost_seal(journal: Journal, settings: Settings) -> Iterator[Step]:
+    seal_type = get_passport(journal.state.get("chosen", {}))["seal_type"]
+    # The two sites of a failover have the same seal.
+    if seal_type in ("", "shamir") or settings.failover_to:
+        return
+    yield Step.FIND_ESCROW
+    if journal.get(RestoreRun).has_escrow:
+        if lacks_key_shares(journal.run, settings):
+            yield Step.ASK_RECOVERY_SHARES
+        yield Step.COMBINE
 
 
 def _prepare_nodes(journal: Journal, observe: Observe) -> Iterator[Step]:

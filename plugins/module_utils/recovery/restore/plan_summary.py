@@ -60,6 +60,8 @@ def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]
         yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data written since then will be lost."
     else:
         yield "Taken: unknown. Data written since the snapshot will be lost."
+    if escrow := snapshot.get("escrow"):
+        yield f"Escrow snapshot: {escrow}. Its recovery key shares become the unseal key shares of the cluster."
     if test := snapshot.get("restore_test"):
         yield f"Restore test: {test['result']} at {test['tested_at']}. {test['problem']}".rstrip()
     if snapshot.get("verified") is False:

@@ -51,7 +51,7 @@ _QUERY_SECONDS = 3.0
 def choose(context: Context) -> None:
     """Download and verify the snapshot, and find the addresses at which its cluster may still run."""
     settings = context.settings
-    found = _fetch(context) if settings.from_store else _find(context)
+    found = find_snapshot(context)
     for store in found.unreachable:
         context.warn(f"Skipped a store, which may have a newer snapshot. {store['problem']}")
     for warning in found.warnings:
@@ -81,17 +81,28 @@ def _list_origin_urls(context: Context, manifest_node: str) -> list[str]:
     return [url for url in dict.fromkeys(urls) if url not in context.nodes]
 
 
+def find_snapshot(context: Context) -> FetchResult:
+    """Return the snapshot that the settings select. A download is repeated only if its file has changed."""
+    return _fetch(context) if context.settings.from_store else _find(context)
+
+
+def make_downloads(context: Context) -> Path:
+    """Return the directory for the snapshots from a store. Check mode does not create it."""
+    # The store determines the file names. In their own directory, they cannot replace a safety snapshot or a record.
+    downloads = context.directory / "downloads"
+    try:
+        if not context.run.check_mode:
+            make_directory(downloads)
+    except OSError as error:
+        raise FileError(f"Cannot create {downloads}: {explain(error)}.") from error
+    return downloads
+
+
 def _fetch(context: Context) -> FetchResult:
     settings, check_mode = context.settings, context.run.check_mode
     if empty := empty_options(STORES_SPEC, {"stores": settings.stores}):
         raise ConfigError(f"{empty} The first store is vault_recovery_store.")
-    # The store determines the file names. In their own directory, they cannot replace a safety snapshot or a record.
-    downloads = context.directory / "downloads"
-    try:
-        if not check_mode:
-            make_directory(downloads)
-    except OSError as error:
-        raise FileError(f"Cannot create {downloads}: {explain(error)}.") from error
+    downloads = make_downloads(context)
     stores, now = [open_store(store) for store in settings.stores], datetime.now(timezone.utc)
     candidates = settings.snapshot_candidates
 

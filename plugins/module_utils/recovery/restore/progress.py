@@ -65,6 +65,7 @@ class RestoreRun(Stored):
         reports: answers to the operation ``inspect``, by host.
         controls: whether the playbook can stop and start every node on its own.
         is_half_initialized: the log of the first node shows that its initialization was interrupted.
+        has_escrow: the nodes lack the snapshot's seal, and an escrow snapshot can take its place.
         lease_refusal: the error if the operator does not accept that leases are revoked. Empty without that question.
         safety_key_generation: identifies the keys of the cluster that is replaced.
         root_accessor: accessor of the generated root token that has sent the snapshot to that cluster.
@@ -77,6 +78,7 @@ class RestoreRun(Stored):
     reports: dict[str, dict[str, Any]] = field(default_factory=dict)
     controls: bool = False
     is_half_initialized: bool = False
+    has_escrow: bool = False
     plan: RestorePlan = field(default_factory=RestorePlan)
     lease_refusal: str = ""
     safety_key_generation: str | None = None

@@ -256,8 +256,8 @@ def _describe_wrong_seal(snapshot_seal: str, node_seal: str) -> str:
     else:
         advice = (
             f"Configure the '{snapshot_seal}' seal with the same key on every node. If that key is lost, you need an "
-            "escrow snapshot, and this snapshot is not one. Recover from a directory or prefix that is listed in "
-            "vault_escrow_stores."
+            "escrow snapshot, and this snapshot is not one. On nodes without a seal stanza, recover_vault finds "
+            "escrow snapshots in the store's folder 'escrow' and in vault_escrow_stores."
         )
     problem = f"The snapshot was sealed with '{snapshot_seal}', but the nodes have a '{node_seal}' seal"
     return f"{problem} and cannot decrypt it. {advice}"

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ..common import canary_steps, end_steps, prompts, redundancy_steps
 from ..engine.step import BaseStep, OnHosts, Prompt, Work
-from . import data_steps, host_steps, preflight_steps, verify_steps
+from . import data_steps, escrow_steps, host_steps, preflight_steps, verify_steps
 
 TITLES = {
     1: "Choose the snapshot",
@@ -44,6 +44,9 @@ class Step(BaseStep):
         host_steps.note_set_aside,
         OnHosts("Set the data of the interrupted initialization aside", host_steps.request_set_aside_first),
     )
+    FIND_ESCROW = Work(2, escrow_steps.find_escrow)
+    ASK_RECOVERY_SHARES = Work(2, need=prompts.KEY_SHARES)
+    COMBINE = Work(2, escrow_steps.combine)
     PLAN = Work(2, preflight_steps.plan)
     ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)
     QUERY_ORIGIN = Work(

@@ -1,0 +1,253 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps after the loss of the seal key: find an escrow snapshot, and let it open the newest snapshot."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from ...backup.catalog import Copy
+from ...backup.clusters import read_keys
+from ...backup.escrows import Escrow, get_marks, list_escrows, locate_escrow
+from ...backup.fetch import LATEST, FetchResult, fetch
+from ...backup.restore_tests import describe_damage
+from ...base.errors import FileError, RecoveryError, SnapshotError
+from ...base.files import write_json
+from ...base.times import format_time
+from ...snapshot import combination
+from ...snapshot.chosen import ChosenSnapshot, describe_content
+from ...snapshot.keys import Keys
+from ...snapshot.manifest import Manifest, manifest_path
+from ...snapshot.names import get_local_name
+from ...snapshot.passport import Passport, get_passport
+from ...stores import open_store
+from ...vault.cluster import read_cluster
+from ..engine.context import Context
+from .escrow_choice import Opens, find_newest_opened, find_obstacle, predict_by_marks
+from .preflight_steps import find_snapshot, make_downloads
+from .progress import RestoreRun
+from .requirements import get_seal_type
+
+_OTHER_ROOT_KEY = "it has another root key than the escrow snapshot, so only its seal key opens it"
+_MAX_LISTED = 5
+
+
+class _Candidate(NamedTuple):
+    """An escrow snapshot of the chosen snapshot's cluster."""
+
+    escrow: Escrow
+    keys: Keys
+
+    @property
+    def taken_at(self) -> datetime:
+        return self.escrow.copy.entry.taken_at
+
+    def describe(self) -> str:
+        passport = self.keys.passport
+        shares = f"{passport['threshold']} of the {passport['shares']} recovery key shares"
+        return f"{self.escrow.location} needs {shares} that were valid at {format_time(self.taken_at.timestamp())}"
+
+
+class _Usable(NamedTuple):
+    """An escrow snapshot that the operator's key shares unseal."""
+
+    candidate: _Candidate
+    opens: Opens
+
+
+def find_escrow(context: Context) -> None:
+    """If the nodes have no seal, look for an escrow snapshot. Without one, the plan refuses the seal of the nodes."""
+    nodes = [node.to_dict() for node in read_cluster(context.pollers(context.running)).nodes if node.reachable]
+    if set(map(get_seal_type, nodes)) != {"shamir"}:
+        return
+    candidates = _list_candidates(context)
+    if not candidates:
+        labels = [open_store(options).label for options in _list_escrow_stores(context)]
+        context.warn(f"The nodes have no seal, and no escrow snapshot of this cluster is in {', '.join(labels)}.")
+        return
+    context.journal.get(RestoreRun).has_escrow = True
+    context.run.key_threshold = candidates[0].keys.passport["threshold"]
+    seal_type = get_passport(context.state["chosen"])["seal_type"]
+    lines = [
+        f"The nodes have no seal stanza, so this recovery does without the key of the {seal_type} seal.",
+        "If that key still works, stop here, and add the seal stanza to the nodes.",
+        f"The escrow snapshot {candidates[0].describe()}.",
+    ]
+    context.say(context.clean(lines))
+
+
+def _list_escrow_stores(context: Context) -> list[dict[str, Any]]:
+    settings = context.settings
+    stores = settings.stores
+    if not settings.from_store:
+        is_directory = os.path.isdir(settings.snapshot)
+        stores = [
+            {"type": "filesystem", "path": settings.snapshot if is_directory else os.path.dirname(settings.snapshot)}
+        ]
+    return [*map(locate_escrow, stores), *map(settings.add_age_key, settings.escrow_stores)]
+
+
+def _list_candidates(context: Context) -> list[_Candidate]:
+    """Return the escrow snapshots of the chosen snapshot's cluster, newest first."""
+    candidates = []
+    for escrow in _iter_escrows(context):
+        try:
+            candidate = _Candidate(escrow, read_keys(escrow.copy))
+        except (FileError, SnapshotError) as error:
+            context.warn(f"Skipped the escrow snapshot {escrow.location}: {error}")
+            continue
+        if _is_escrow_of(candidate, context.state["chosen"]):
+            candidates.append(candidate)
+    return sorted(candidates, key=lambda candidate: candidate.taken_at, reverse=True)
+
+
+def _iter_escrows(context: Context) -> Iterator[Escrow]:
+    for options in _list_escrow_stores(context):
+        try:
+            yield from list_escrows(open_store(options), datetime.now(timezone.utc))
+        except FileError as error:
+            context.warn(f"Skipped a store, which may have an escrow snapshot. {error}")
+
+
+def _is_escrow_of(candidate: _Candidate, chosen: ChosenSnapshot) -> bool:
+    if candidate.keys.passport["seal_type"] != "shamir":
+        return False
+    # In check mode, an old manifest is all that describes the chosen snapshot, and it has no mark.
+    if mark := get_passport(chosen)["cluster_mark"]:
+        return candidate.keys.passport["cluster_mark"] == mark
+    return candidate.escrow.manifest.get("cluster_id") == (chosen.get("manifest") or {}).get("cluster_id")
+
+
+def combine(context: Context) -> None:
+    """Replace the chosen snapshot with the newest one that the key shares open, in a form that they unseal."""
+    usable = _unseal(context, _list_candidates(context))
+    wanted = find_snapshot(context)
+    found, used = _choose(context, wanted, usable)
+    chosen = found.to_dict()
+    if used:
+        chosen = _apply_escrow(context, found, used.candidate)
+    if found is not wanted:
+        is_older = found.copy.entry.taken_at <= wanted.copy.entry.taken_at
+        skipped = {"name": wanted.copy.entry.name, "store": wanted.copy.store.label, "problem": _OTHER_ROOT_KEY}
+        chosen["rejected"] = [*wanted.rejected, skipped] if is_older else wanted.rejected
+    chosen["escrow"] = used.candidate.escrow.location if used else f"{chosen['store']}/{chosen['name']}"
+    context.record(
+        "Open the snapshot with an escrow snapshot",
+        {"chosen": context.clean(chosen)},
+        snapshot=found.copy.entry.name,
+        sha256=found.to_dict().get("sha256"),
+        escrow=chosen["escrow"],
+    )
+
+
+def _unseal(context: Context, candidates: Sequence[_Candidate]) -> list[_Usable]:
+    """Return the escrow snapshots that the key shares unseal. Raises RecoveryError if there is none."""
+    shares = context.settings.shares
+    if context.run.check_mode and not shares:
+        context.say(["Not checked: whether the escrow snapshot opens the snapshot. That needs the key shares."])
+        return list(map(_assume, candidates))
+    context.settings.check_shares()
+    root_keys = [candidate.keys.find_root_key(shares) for candidate in candidates]
+    usable = [_Usable(candidate, _opens_with(key)) for candidate, key in zip(candidates, root_keys) if key]
+    if not usable:
+        listed = "; ".join(candidate.describe() for candidate in candidates[:_MAX_LISTED])
+        raise RecoveryError(
+            f"Cannot recover without the seal key: the key shares ({len(shares)} given) unseal no escrow snapshot. "
+            f"{listed}. Check each share, and run the playbook again. To pass the shares without a terminal, set "
+            "vault_recovery_key_shares."
+        )
+    return usable
+
+
+def _opens_with(root_key: bytes) -> Opens:
+    return lambda keys: keys.is_opened_by(root_key)
+
+
+def _assume(candidate: _Candidate) -> _Usable:
+    manifest = candidate.escrow.manifest
+    has_marks = bool(get_marks(manifest)["root_key_mark"])
+    return _Usable(candidate, predict_by_marks(manifest) if has_marks else lambda _keys: True)
+
+
+def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) -> tuple[FetchResult, _Usable | None]:
+    """Return the snapshot to restore, and the escrow snapshot that opens it. None means that it is one itself."""
+    settings, wanted_at = context.settings, wanted.copy.entry.taken_at
+    wants_newest = settings.snapshot == LATEST or os.path.isdir(settings.snapshot)
+    if wants_newest and usable[0].candidate.taken_at > wanted_at:
+        return _download(context, usable[0].candidate.escrow.copy), None
+    keys = _read_keys(wanted)
+    for one in usable:
+        if one.opens(keys):
+            return wanted, one
+    # The operator who names a snapshot has asked for no other. Nor may a choice by time end at a later time.
+    earlier = [one for one in usable if one.candidate.taken_at <= wanted_at]
+    if not (wanted.alternatives and earlier):
+        raise RecoveryError(
+            f"Cannot restore {wanted.copy.entry.name}: {_OTHER_ROOT_KEY}. For the newest snapshot that "
+            f"{usable[0].candidate.escrow.location} opens, set vault_recovery_snapshot to latest, or to the directory."
+        )
+    older = [copy for copy in wanted.alternatives if copy.entry.taken_at < wanted_at]
+    if found := _find_older(context, older, earlier[0]):
+        return found, earlier[0]
+    return _download(context, earlier[0].candidate.escrow.copy), None
+
+
+def _find_older(context: Context, copies: list[Copy], usable: _Usable) -> FetchResult | None:
+    """Return the newest intact snapshot that an escrow snapshot opens."""
+    for _attempt in range(context.settings.snapshot_candidates):
+        copy = find_newest_opened(usable.candidate.escrow.copy, copies, usable.opens)
+        if copy is None:
+            break
+        with suppress(SnapshotError):
+            found = _download(context, copy)
+            if not describe_damage(found.restore_test):
+                return found
+        context.warn(f"Skipped {copy.entry.name} in {copy.store.label}, which is damaged.")
+        copies.remove(copy)
+    return None
+
+
+def _download(context: Context, copy: Copy) -> FetchResult:
+    now = datetime.now(timezone.utc)
+    return fetch([copy.store], copy.entry.name, make_downloads(context), 1, now, context.run.check_mode)
+
+
+def _read_keys(found: FetchResult) -> Keys:
+    is_local = found.info is not None and found.path.is_file()
+    return Keys.read_file(found.path) if is_local else read_keys(found.copy)
+
+
+def _apply_escrow(context: Context, found: FetchResult, candidate: _Candidate) -> ChosenSnapshot:
+    """Return the description of the combined snapshot. Check mode writes no file."""
+    chosen, name = found.to_dict(), found.copy.entry.name
+    if obstacle := find_obstacle(found.manifest or {}, get_passport(chosen), candidate.keys.passport):
+        raise RecoveryError(
+            f"Cannot open {name} with an escrow snapshot: {obstacle}. To restore the escrow snapshot itself, and lose "
+            f"all later data, set vault_recovery_snapshot to {candidate.escrow.location}."
+        )
+    # The key shares of the escrow snapshot's day apply, whatever rekey came later.
+    chosen["rekey"] = None
+    if context.run.check_mode:
+        chosen["passport"] = _replace_seal(get_passport(chosen), candidate.keys.passport)
+        return chosen
+    path = Path(make_downloads(context), f"combined-{get_local_name(name)}")
+    info = combination.combine(found.path, chosen["sha256"], candidate.keys, path)
+    chosen.update(describe_content(info))
+    chosen["path"] = str(path)
+    if found.manifest:
+        manifest: Manifest = {**found.manifest, "seal_type": "shamir", "seal_key_id": None, "sha256": info.sha256}
+        manifest.update({"size": info.size, "key_counts": info.key_counts, "passport": info.passport})
+        chosen["manifest"] = manifest
+        write_json(manifest_path(path), manifest)
+    return chosen
+
+
+def _replace_seal(passport: Passport, escrow: Passport) -> Passport:
+    seal = {name: escrow[name] for name in ("seal_type", "shares", "threshold", "key_id", "key_check")}
+    return get_passport({"passport": {**passport, **seal}})
