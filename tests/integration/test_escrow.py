@@ -74,8 +74,10 @@ def options(lab: Lab, origin: Origin, tmp_path: Path) -> dict[str, Any]:
 def escrowed(lab: Lab, origin: Origin, tmp_path_factory: pytest.TempPathFactory) -> Escrowed:
     """Run the playbook once. Tests must not change its store."""
     options = make_options(lab, origin, tmp_path_factory.mktemp("escrowed"))
+    audit_log = (lab.directory / "audit.log").read_bytes()
     run = playbook(origin, options).run("-vvv")
     assert run.rc == 0, run.output
+    assert (lab.directory / "audit.log").read_bytes() == audit_log
     [snapshot] = Path(options["stores"][0]["path"]).glob("*.snap")
     return Escrowed(options, run, snapshot)
 
@@ -145,6 +147,21 @@ def test_another_user_cannot_connect_to_the_ephemeral_node(tmp_path: Path) -> No
         node.start({})
         with pytest.raises(requests.ConnectionError):
             requests.get(f"{node.address}/v1/sys/init", verify=str(node.directory / "ca.pem"), timeout=30)
+
+
+@pytest.mark.extra
+def test_without_a_sandbox_the_playbook_warns_before_it_starts_a_node(origin, options, tmp_path):
+    broken = tmp_path / "bin/bwrap"
+    broken.parent.mkdir()
+    broken.write_text("#!/bin/sh\necho No permissions to create a new namespace >&2; exit 1\n")
+    broken.chmod(0o700)
+    without = playbook(origin, options)
+    without.env["PATH"] = f"{broken.parent}{os.pathsep}{without.env['PATH']}"
+    run = without.run()
+    assert run.rc == 0, run.output
+    warning = run.flat_output.index("no sandbox, because bubblewrap fails: No permissions")
+    assert warning < run.flat_output.index("Create, verify and store the escrow snapshot")
+    assert_nothing_left(options, file_count=2)
 
 
 def test_a_missing_canary_creates_no_escrow_snapshot(options: dict[str, Any], ansible: Ansible) -> None:

@@ -94,8 +94,8 @@ argument_specs:
         default: 3
       vault_recovery_seal:
         description:
-          - Seal type of the snapshots to consider, as recorded in their manifests. V(shamir) selects escrow snapshots,
-            which need no KMS. Restore them on nodes that have no seal stanza.
+          - Seal type of the snapshots to consider, as recorded in their manifests. V(shamir) restores exactly an escrow
+            snapshot, and none of the later snapshots that it opens.
         type: str
         default: ""
       vault_recovery_allow_other_product:
