@@ -11,8 +11,3 @@
     - name: Deploy host detection
       ansible.builtin.import_role:
         name: custodes.security_dr.host_detection
-
-    - name: Install the units of the snapshot agent
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_snapshot
-        tasks_from: service

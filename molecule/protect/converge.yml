@@ -1,14 +1,4 @@
 ---
-- name: Save CPU time in the short form
-  hosts: vault
-  gather_facts: false
-  become: true
-  tasks:
-    - name: Unpack the agent's virtual environment instead of creating it with pip
-      ansible.builtin.raw: tar -C / -xf /srv/venv.tar
-      changed_when: true
-      when: not lab_extra
-
 - name: Assess and protect the cluster
   hosts: localhost
   gather_facts: false
@@ -61,11 +51,12 @@
       vars:
         secrets: "{{ lab_estate.shares + [lab_estate.token, lab_estate.environment.AWS_SECRET_ACCESS_KEY, lab_kit_password] }}"
 
-    - name: Verify that a second run changes nothing, and asks only for the kit's password
+    - name: Verify that a second run changes nothing, and asks for no key
       ansible.builtin.include_tasks: tasks/expect_no_change.yml
       vars:
         command: "{{ protect }}"
         answers:
           Password of the recovery kit: "{{ lab_kit_password }}"
+          heartbeat service: ""
         reports_change: false
       when: lab_extra

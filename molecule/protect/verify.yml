@@ -13,11 +13,17 @@
       ansible.builtin.include_tasks: tasks/change_store.yml
       when: lab_extra
 
-    - name: Verify the verdicts, and cause the disaster
-      ansible.builtin.import_tasks: tasks/lose_and_recover.yml
+    - name: Verify the verdicts, and move the kit to another machine
+      ansible.builtin.import_tasks: tasks/move_kit.yml
       vars:
         kit: vault-kit
         stolen: "{{ 'survives' if lab_extra else 'fails' }}"
+
+    - name: Lose the cluster, and recover it
+      ansible.builtin.import_tasks: tasks/lose_and_recover.yml
+      vars:
+        kit: vault-kit
+        disaster: wipe
         answers:
           key shares: "{{ lab_estate.shares | join(' ') }}"
 
@@ -25,6 +31,10 @@
       ansible.builtin.assert:
         that: ('tampered with' in recovered.output) == lab_extra
 
-    - name: Repeat the path with auto-unseal and a host for the restore test
+    - name: Repeat the path with auto-unseal
       ansible.builtin.include_tasks: tasks/auto_unseal.yml
+      vars:
+        kit: auto-kit
+        protect: ansible-playbook -i inventory custodes.security_dr.protect_vault -e vault_kit_directory=auto-kit
+        administrator: "{{ lab_estate.environment | combine({'VAULT_TOKEN': lab_estate.administrator_token}) }}"
       when: lab_extra

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -31,14 +32,20 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         super().run(tmp, task_vars)
         options = self.validate_argument_spec(argument_spec=SPEC)[1]
         assessment = options["assessment"]
-        files: list[str] = []
-        for line, verdict in report.format_table(assessment):
-            Display().display(line, color=COLORS.get(verdict))
-        if not self._task.check_mode:
-            try:
-                files = [str(file) for file in report.write_files(assessment, Path(options["directory"]).absolute())]
-            except FileError as error:
-                return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
-            Display().display(f"Page: {files[0]}\nJSON: {files[1]}")
+        try:
+            files = show(assessment, Path(options["directory"]).absolute(), check_mode=self._task.check_mode)
+        except FileError as error:
+            return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
         failure = report.find_failure(assessment, options["fail_on"])
         return {"changed": False, "files": files, **({"failed": True, "msg": failure} if failure else {})}
+
+
+def show(assessment: Mapping[str, Any], directory: Path, *, check_mode: bool, is_brief: bool = False) -> list[str]:
+    """Print the table, and write the page and the JSON. Return their paths. Raises FileError."""
+    for line, verdict in report.format_table(assessment, is_brief=is_brief):
+        Display().display(line, color=COLORS.get(verdict))
+    if check_mode:
+        return []
+    files = [str(file) for file in report.write_files(assessment, directory)]
+    Display().display(f"Page: {files[0]}\nJSON: {files[1]}")
+    return files

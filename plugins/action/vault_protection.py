@@ -1,13 +1,14 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a step of protect_vault on the controller. The decisions are in module_utils/protection/plan.py."""
+"""Run a step of protect_vault on the controller. The decisions are in module_utils/protection/preparation.py."""
 
 from __future__ import annotations
 
 import base64
 import os
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -17,30 +18,36 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.secret_prompt import FinalLineBreak
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, VaultCipher, build_request
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import History
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import (
-    Redactor,
-    list_values,
-    mask_values,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, plan, proof
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.history import History
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, proof
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host_plans import list_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import SETTINGS, Site
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
+    hide,
+    list_login_secrets,
+    read_set,
+    to_plain,
+)
 
 SPEC: dict[str, dict[str, Any]] = {
     "step": {"type": "str", "required": True, "choices": ["prepare", "prove"]},
@@ -63,7 +70,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {"failed": True, "msg": "Cannot run this step: its result has secrets. Set no_log: true."}
         if HVAC_IMPORT_ERROR is not None:
             return {"problem": missing_required_lib("hvac")}
-        options = _to_plain(args["options"])
+        options = to_plain(args["options"])
         try:
             if args["step"] == "prepare":
                 return self._prepare(options)
@@ -82,38 +89,49 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             given = self._read_settings(options["nodes"])
             site = self._read_site(options, given)
             with auth.session(Connection.from_options(site.admin), site.admin) as client:
-                preparation = plan.Preparation(site, client)
-                return {**preparation.run(), "problem": ""}
+                preparation = Preparation(site, client)
+                prepared = preparation.run()
+            self._add_packages(prepared["hosts"], site)
+            return {**prepared, "problem": ""}
         except (CustodesError, AnsibleError, ValueError) as error:
             done = preparation.done if preparation else []
-            message = _hide(str(error), given, preparation.secrets if preparation else [])
+            message = _hide(str(error), given, preparation.interview.secrets if preparation else [])
             state = f"These steps are done: {'; '.join(done)}." if done else "Nothing was changed."
             return {"changed": bool(done), "problem": f"{message.replace(' Nothing was changed.', '')} {state}"}
 
+    def _add_packages(self, plans: Mapping[str, Any], site: Site) -> None:
+        source = wheels.Source(uses_controller=True, check_mode=site.check_mode, warn=Display().warning)
+        for host in {host.name: host for host in (*site.agents, *site.testers)}.values():
+            if stores := list_stores(plans.get(host.name, {})):
+                plans[host.name].update(source.plan(host.variables, host.facts["python"], stores))
+
     def _read_settings(self, nodes: list[str]) -> dict[str, Any]:
         """Return the variables of the cluster. They may belong to the group all, or only to the group vault."""
-        names = (*plan.SETTINGS, "vault_protect_vault", "vault_recovery_kubernetes")
+        names = (*SETTINGS, "vault_protect_vault", "vault_recovery_kubernetes")
         names += tuple(f"vault_recovery_{name}" for name in ("ca_cert", "tls_server_name", "resolve"))
         settings = {key: one for host in ("localhost", *nodes[:1]) for key, one in self._read(host, names).items()}
-        stores = settings["vault_store"] = parse_stores(settings.get("vault_store"), "vault_store")
-        for store in (one for one in stores if one.get("ca_cert")):
+        # Its value may refer to secrets that the user passes only to the playbooks of the escrow.
+        with suppress(AnsibleError):
+            settings.update(self._read(next(iter(nodes), "localhost"), ("vault_escrow_stores",)))
+        for name in ("vault_store", "vault_escrow_stores"):
+            settings[name] = parse_stores(settings.get(name), name)
+        for store in (
+            one for one in (*settings["vault_store"], *settings["vault_escrow_stores"]) if one.get("ca_cert")
+        ):
             store["ca_cert"] = controller_path(store["ca_cert"])
         return settings
 
     def _read(self, host: str, names: tuple[str, ...]) -> dict[str, Any]:
-        variables = self._variables["hostvars"][host]
-        return {
-            name: value for name in names if name in variables and (value := _to_plain(variables[name])) is not None
-        }
+        return read_set(self._variables["hostvars"][host], names)
 
-    def _read_site(self, options: Mapping[str, Any], settings: dict[str, Any]) -> plan.Site:
+    def _read_site(self, options: Mapping[str, Any], settings: dict[str, Any]) -> Site:
         hosts, sites = {}, options.get("sites")
         outdated = sites["record"]["outdated"] if sites else ()
         for name in {name for group in ("nodes", "agents", "testers") for name in options[group]}:
             if name in outdated:
                 hosts[name] = Host(name, self._read(name, ("vault_api_addr",)), {"server": {}})
                 continue
-            result = _to_plain(self._variables["hostvars"][name][options["facts"]])
+            result = to_plain(self._variables["hostvars"][name][options["facts"]])
             if "host" not in result:
                 raise ProtectionError(f"Cannot inspect {name}: {result.get('msg')}")
             hosts[name] = Host(name, self._read(name, agents.VARIABLES), result["host"])
@@ -130,11 +148,16 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         def open_kit(password: str | None, cluster_id: str) -> Mapping[str, Any]:
             return read_kit(path, None if password is None else VaultCipher(self._templar, password), cluster_id)
 
+        def save_kit(password: str, kit: Mapping[str, Any]) -> None:
+            write_kit(
+                path, build_request(self._variables, kit), VaultCipher(self._templar, password), ROOT, check_mode=False
+            )
+
         admin, extra, check_mode = _read_admin(settings, nodes), options["extra"], self._task.check_mode
         if second:
             admin["url"] = second.choose_url(admin["url"])
-        say = Display().display
-        return plan.Site(settings, admin, _ask, say, open_kit, nodes, agent_hosts, testers, extra, check_mode, second)
+        ways = (_ask, Display().display, open_kit, save_kit)
+        return Site(settings, admin, *ways, nodes, agent_hosts, testers, extra, check_mode, second)
 
     def read_history(self, directory: str) -> History | None:
         """See `proof.Node`."""
@@ -207,16 +230,4 @@ def _ask(question: str, is_secret: bool) -> str | None:
 
 
 def _hide(message: str, options: Mapping[str, Any], secrets: list[Any]) -> str:
-    login = [options.get("vault_protect_vault", {}).get(name) for name, spec in AUTH_SPEC.items() if spec.get("no_log")]
-    # Masking a very short answer would garble the message, and show where the answer occurs in it.
-    values = [value for value in list_values([secrets, login]) if len(value) >= 8]
-    return str(mask_values(Redactor(options).text(message), values))
-
-
-def _to_plain(value: Any) -> Any:
-    """Return a variable with Python's own types. This also renders its templates and decrypts it."""
-    if isinstance(value, Mapping):
-        return {str(name): _to_plain(item) for name, item in value.items()}
-    if isinstance(value, (list, tuple)):
-        return [_to_plain(item) for item in value]
-    return value if value is None or isinstance(value, (bool, int, float)) else "".join(str(value))
+    return hide(message, options, [secrets, list_login_secrets(options.get("vault_protect_vault", {}))])

@@ -81,14 +81,18 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         super().run(tmp, task_vars)
         args = self.validate_argument_spec(argument_spec=SPEC)[1]
         path, password = Path(controller_path(args.pop("path") or ".")), args.pop("password")
-        variables = task_vars or {}
-        site_b = list(variables["groups"].get(GROUPS["b"], ()))
-        request = Request(**{**args, "hosts": read_hosts(variables, args["hosts"]), "site_b": site_b})
+        request = build_request(task_vars or {}, args)
         try:
             cipher = VaultCipher(self._templar, password)
             return write_kit(path, request, cipher, ROOT, check_mode=self._task.check_mode)
         except CustodesError as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
+
+
+def build_request(variables: Mapping[str, Any], options: Mapping[str, Any]) -> Request:
+    """Add the inventory to the module's options, which lack the path and the password."""
+    site_b = list(variables["groups"].get(GROUPS["b"], ()))
+    return Request(**{**options, "hosts": read_hosts(variables, options["hosts"]), "site_b": site_b})
 
 
 def read_hosts(variables: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, dict[str, Any]]:

@@ -14,8 +14,13 @@ from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import kit_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit import open_kit, resolve_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import INVENTORY, VARIABLES
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import (
+    INVENTORY,
+    PUBLIC_VARIABLES,
+    VARIABLES,
+)
 
 SPEC: dict[str, dict[str, Any]] = {
     "path": {"type": "str", "required": True},
@@ -73,4 +78,17 @@ def read_kit(path: Path, cipher: VaultCipher | None, cluster_id: str | None = No
             f"Cannot read {path / VARIABLES}: it is not a YAML dictionary. Nothing was changed. Correct it with "
             "'ansible-vault edit'."
         )
+    if kit_secrets.SECRETS in variables:
+        secrets = variables.pop(kit_secrets.SECRETS)
+        variables = {**_read_public(path / PUBLIC_VARIABLES, secrets), **variables}
     return {"exists": True, "variables": resolve_files(variables, path)}
+
+
+def _read_public(file: Path, secrets: Any) -> dict[str, Any]:
+    try:
+        return dict(kit_secrets.join(yaml.load(file.read_bytes(), _Loader), secrets))  # noqa: S506 - a SafeLoader
+    except (OSError, yaml.YAMLError, LookupError, TypeError, ValueError) as error:
+        raise FileError(
+            f"Cannot read {file}, or it refers to a secret that {VARIABLES} lacks ({type(error).__name__}). Nothing "
+            "was changed. Take both files from a copy of the kit, or choose a new directory for a new kit."
+        ) from None

@@ -64,7 +64,11 @@ host:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import Facts, inspect_host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import (
+    Facts,
+    hide_secrets,
+    inspect_host,
+)
 
 
 def main() -> None:
@@ -82,7 +86,7 @@ def main() -> None:
 
     def action() -> dict[str, Facts]:
         facts = inspect_host(module.params, module.run_program)
-        return {"host": facts if module.hides_output else {**facts, "configs": {}, "credentials": {}}}
+        return {"host": facts if module.hides_output else hide_secrets(facts)}
 
     module.run(action)
 

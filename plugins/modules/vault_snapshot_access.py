@@ -119,14 +119,14 @@ secret_id_expires_at:
   sample: 2026-12-24 02:00:00 UTC
 """
 
-import time
+from dataclasses import fields
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_time, parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot_access import Access, grant
+
+_ACCESS_OPTIONS = [field.name for field in fields(Access) if field.name != "holder"]
 
 
 def main() -> None:
@@ -153,37 +153,10 @@ def main() -> None:
                 "true on the task."
             )
         with module.session() as client:
-            return _grant_access(module, client.for_leader())
+            access = Access(**{name: module.params[name] for name in _ACCESS_OPTIONS})
+            return grant(client.for_leader(), access, write=not module.check_mode)._asdict()
 
     module.run(action)
-
-
-def _grant_access(module: SecurityDrModule, client: VaultClient) -> dict[str, object]:
-    options, write = module.params, not module.check_mode
-    role, mount, ttl = options["role"], options["approle_mount"], options["secret_id_ttl"]
-    desired_role = approle.snapshot_role(options["policy"], options["bound_cidrs"], ttl)
-    networks = [approle.parse_network(text, "secret_id_cidrs") for text in options["secret_id_cidrs"]]
-    if role:
-        approle.check_secret_id_ttl(client, mount, ttl)
-    changed = approle.set_policy(client, options["policy"], approle.snapshot_policy(options["recovery_role"]), write)
-    if not role:
-        return {"changed": changed, "role_id": None, "secret_id": None, "secret_id_expires_at": None}
-    changed |= approle.enable(client, mount, write)
-    changed |= approle.set_role(client, mount, role, desired_role, write)
-    role_id, current = approle.role_id(client, mount, role), options["current_secret_id"]
-    metadata = approle.look_up_secret_id(client, mount, role, current) if role_id and current else None
-    changed |= approle.destroy_replaced(client, mount, role, metadata or {}, write)
-    creates = options["new_secret_id"] and approle.needs_replacement(metadata, ttl, time.time(), networks)
-    secret_id = approle.new_secret_id(client, mount, role, networks, metadata) if creates and write else None
-    if secret_id:
-        metadata = approle.look_up_secret_id(client, mount, role, secret_id) if ttl else None
-    expiry = parse_time((metadata or {}).get("expiration_time"))
-    return {
-        "changed": changed or creates,
-        "role_id": role_id,
-        "secret_id": secret_id,
-        "secret_id_expires_at": format_time(expiry) if expiry else None,
-    }
 
 
 if __name__ == "__main__":

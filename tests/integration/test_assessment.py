@@ -162,7 +162,7 @@ def test_file_storage_is_found(worlds, tmp_path):
 @pytest.mark.extra
 @pytest.mark.vault
 def test_the_pasted_fix_for_the_seal_key_works(world, tmp_path):
-    """The additions replace the prompt, and select the lab's binary and KMS."""
+    """The additions replace the prompt, and select the lab's binary."""
     store = tmp_path / "my snapshots"
     take_snapshot(world.cluster, store)
     row = world.assess(stores=[str(store)])["seal_key_lost"]
@@ -173,7 +173,8 @@ def test_the_pasted_fix_for_the_seal_key_works(world, tmp_path):
     env = {"VAULT_CACERT": str(world.cluster.ca_file), "VAULT_TOKEN": world.origin.root_token}
     moto = world.lab.moto
     playbook = Playbook({}, tmp_path / "run", env={**env, **moto.environment})
-    command = row["fix"].replace("vault_escrow_seal=", f"vault_escrow_seal=endpoint={moto.endpoint},")
+    (tmp_path / "seal.json").write_text(json.dumps({"vault_escrow_seal": world.cluster.seal["awskms"]}))
+    command = row["fix"].replace("SEAL.yml", str(tmp_path / "seal.json"))
     run = subprocess.run(
         ["sh", "-c", f"{command} -e @{additions}"],
         env=playbook.environment,
@@ -235,7 +236,7 @@ def test_the_printed_command_creates_recovery_keys(worlds, tmp_path):
     world.cron()
     rows = world.assess()
     assert rows["secret_deleted"]["verdict"] == "survives"
-    assert "escrow_vault_snapshot" in rows["seal_key_lost"]["fix"]
+    assert "protect_vault" in rows["seal_key_lost"]["fix"]
 
 
 @pytest.mark.extra

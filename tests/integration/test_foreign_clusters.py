@@ -13,12 +13,12 @@ from tempfile import NamedTemporaryFile
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import take_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import inspect_target
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     Code,
     CustodesError,
     VaultAuthError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import inspect_target
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import canaries, operator
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for, wait_for_peers

@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
+    FileError,
     ProtectionError,
     VaultAuthError,
     VaultPermissionError,
@@ -24,23 +25,35 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline impor
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
     access,
     buckets,
-    plan,
     proof,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_login import AgentLogin
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import inspect_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.names import CANARY, MARK
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host, find_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import (
+    Host,
+    find_nodes,
+    read_members,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.postcheck import check_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle, auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.listing import list_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
 from lab.cloud import SeaweedFS
 from lab.debian import install_programs
+from lab.estate import ADMINISTRATOR_POLICY
 from lab.pki import write_private
+from lab.receiver import Receiver
 from lab.restored import node_options
 
 
@@ -48,7 +61,7 @@ def inspect(node, name=None, **variables):
     """Return the host of a node, whose process is the main process of a simulated unit."""
     pid = subprocess.check_output(["pgrep", "-f", f"server -config.{node.config_file}"], text=True).split()[-1]
     options = {"python": "python3", "service": None, "port": node.port, "name": "none", "directories": []}
-    facts = inspect_host(options, lambda command: (0, pid if command[-1] == "vault" else ""))
+    facts = inspect_host(options, lambda command: (0, pid) if command[-1] == "vault" else (1, ""))
     return Host(name or node.name, variables, {**facts, "problems": []})
 
 
@@ -63,28 +76,42 @@ class User:
         self.cluster, self.root, self.kit, self.said = cluster, connect(cluster, cluster.root_token), {}, []
         self.bucket, self.questions = f"protect-{uuid.uuid4().hex[:8]}", []
         self.credentials = {"access_key": moto.access_key, "secret_key": moto.environment["AWS_SECRET_ACCESS_KEY"]}
-        self.s3 = moto.s3()
+        self.s3, self.heartbeats = moto.s3(), []
         moto.create_bucket(self.bucket)
         self.url = f"s3://{self.bucket}/prod?endpoint_url={moto.endpoint}"
         self.host = inspect(cluster.nodes[0])
 
     def prepare(self, answers=(), token=None, check_mode=False, testers=(), second=None, **settings):
-        answers, self.questions = iter(answers), []
-        site = plan.Site(
+        answers, self.questions, heartbeats = iter(answers), [], iter(self.heartbeats)
+
+        def ask(question, _is_secret):
+            if "heartbeat" in question:
+                return next(heartbeats, None)
+            self.questions.append(question)
+            return next(answers, None)
+
+        site = Site(
             {"vault_store": self.url, **settings},
             {"url": self.root.connection.url},
-            lambda question, _is_secret: self.questions.append(question) or next(answers, None),
+            ask,
             self.said.append,
             lambda password, _cluster: {"exists": bool(self.kit), "variables": self.kit if password else {}},
+            self.write_kit,
             [self.host],
             list(second.hosts.values()) if second else [self.host],
             testers,
             check_mode=check_mode,
             second=second,
         )
-        result = plan.Preparation(site, connect(self.cluster, token or self.root.token)).run()
+        result = Preparation(site, connect(self.cluster, token or self.root.token)).run()
         self.kit = self.kit if check_mode else result["kit"]["variables"]
         return result
+
+    def write_kit(self, _password, kit):
+        self.kit = kit["variables"]
+
+    def list_secret_ids(self, role):
+        return list_keys(self.root, f"auth/custodes/role/{role}/secret-id")
 
     def protect(self, **options):
         return self.prepare(**{"vault_kit_password": "kit", "vault_store_credentials": self.credentials, **options})
@@ -153,12 +180,12 @@ def test_a_snapshot_is_proven_once_and_a_second_run_asks_only_for_the_password(u
     user.back_up(result, tmp_path)
     assert proof.prove(result["proof"], LocalNode, os.environ).is_proven
     assert [path.name for path in (tmp_path / "work").iterdir()] == ["node.lock"]
-    assert first not in json.dumps([result["kit"], result["agents"], user.said])
+    assert first not in json.dumps([result["kit"], result["hosts"], user.said])
 
     kit, again = user.kit, user.prepare(["kit"], vault_store=None)
     assert len(user.questions) == 1
     assert (again["changed"], again["needs_snapshot"], user.kit) == (False, False, kit)
-    assert again["agents"] == result["agents"]
+    assert again["hosts"][user.host.name]["snapshot"] == result["hosts"][user.host.name]["snapshot"]
     assert proof.prove(again["proof"], LocalNode, {}).is_proven
 
     repeated = user.prepare(["kit", first, second], vault_protect_prove_again="true")
@@ -213,7 +240,7 @@ def test_a_stopped_second_site_gets_the_agent_and_the_kit_gets_the_failover(user
     sites["records"] = {name: None, "b": {**record, "service": "own"}}
     second = SecondSite(sites, {name: user.host, "b": standby}, {})
     result = user.protect(second=second, vault_failover_command="move-dns")
-    first, other = (result["agents"][host]["variables"] for host in (name, "b"))
+    first, other = (result["hosts"][host]["snapshot"] for host in (name, "b"))
     assert {key for key in first if first[key] != other[key]} == {"vault_api_addr", "vault_snapshot_vault"}
     assert (
         other["vault_snapshot_vault"]["url"]
@@ -221,10 +248,10 @@ def test_a_stopped_second_site_gets_the_agent_and_the_kit_gets_the_failover(user
         == standby.configured_address
     )
     assert result["kit"]["hosts"]["b"]["vault_recovery_service"] == "own"
-    assert list(result["site_records"]) == [name]
+    assert [host for host, work in result["hosts"].items() if "site_record" in work] == [name]
     assert user.protect(second=second)["kit"]["variables"]["vault_failover_command"] == "move-dns"
-    local = user.protect(second=second, vault_store="/mnt/backups")["agents"]
-    assert [local[host]["variables"]["vault_snapshot_verify"] for host in (name, "b")] == [True, False]
+    local = user.protect(second=second, vault_store="/mnt/backups")["hosts"]
+    assert [local[host]["snapshot"]["vault_snapshot_verify"] for host in (name, "b")] == [True, False]
 
     def list_granted():
         paths = [f"sys/{path}" for path in ("step-down", "storage/raft/demote", "storage/raft/snapshot")]
@@ -287,6 +314,7 @@ def test_refusals_and_check_mode_change_nothing(user):
         ({"vault_kit_password": None, "vault_store_credentials": None}, "vault_kit_password.*vault_store_credentials"),
         ({"vault_kit_password": None, "answers": ["one", "other"]}, "differ"),
         ({"vault_store": user.url.replace(user.bucket, "missing")}, "NoSuchBucket"),
+        ({"vault_store_credentials": {"access_key": "old", "secret_key": "rotated"}}, "vault_store_credentials=ask"),
         ({"vault_store": "/home/me/snapshots"}, "/home/me"),
         ({"vault_store": {"prefix": "prod"}}, "type"),
         ({"vault_rpo": "soon"}, "vault_rpo"),
@@ -302,16 +330,97 @@ def test_refusals_and_check_mode_change_nothing(user):
 
 
 def test_the_permissions_that_the_error_lists_are_enough(user):
-    user.root.request("POST", "sys/policies/acl/admin", json={"policy": access.format_rules(access.ADMINISTRATOR)})
-    token = user.root.request("POST", "auth/token/create", json={"policies": ["admin"]})["auth"]["client_token"]
+    with pytest.raises(ProtectionError) as refusal:
+        user.protect(token=create_token(user, 'path "none" { capabilities = ["read"] }'))
+    token = create_token(user, str(refusal.value).partition("grant these: ")[2])
     assert user.protect(token=token)["changed"]
     assert not user.protect(token=token)["changed"]
+
+
+def create_token(user, policy):
+    user.root.request("POST", "sys/policies/acl/admin", json={"policy": policy})
+    return user.root.request("POST", "auth/token/create", json={"policies": ["admin"]})["auth"]["client_token"]
+
+
+def test_the_usual_policy_of_an_administrator_is_enough_for_every_verdict(user, tmp_path):
+    token = create_token(user, ADMINISTRATOR_POLICY)
+    result = user.protect(token=token)
+    assert check_secret(user.log_in(user.kit["vault_recovery_auth"]), CANARY).readable
+    assert "custodes-setup" not in user.list_objects()[2]["keys"]
+    assert sorted(list_keys(user.root, "auth/custodes/role")) == sorted(access.ROLES)
+    user.back_up(result, tmp_path)
+    before, admin = user.list_secret_ids("snapshot"), connect(user.cluster, token)
+    assessment = assess(admin.connection, access.choose_assessment_login(admin), {}, result["stores"])
+    verdicts = {row["id"]: row["verdict"] for row in assessment["disasters"]}
+    assert [verdicts[row] for row in ("node_lost", "cluster_lost", "no_login")] == ["fails", "survives", "survives"]
+    assert user.list_secret_ids("snapshot") == before
+    assert not user.protect(token=token)["changed"]
+    assert access.choose_assessment_login(user.root) is None
+
+
+def test_a_kit_that_cannot_be_written_leaves_no_secret_id(user, monkeypatch):
+    def refuse(*_arguments):
+        raise FileError("The disk is full.")
+
+    monkeypatch.setattr(user, "write_kit", refuse)
+    with pytest.raises(FileError):
+        user.protect()
+    assert [user.list_secret_ids(role) for role in access.ROLES] == [[], [], []]
+
+
+def test_an_agent_keeps_one_secret_id_after_a_failed_run_and_a_reinstallation(user):
+    variables = user.protect()["hosts"][user.host.name]["snapshot"]
+    admin = {**variables["vault_snapshot_admin"], "token": user.root.token}
+
+    def grant(host):
+        login = AgentLogin(Agent(host, variables, user.host.facts).access, admin)
+        return login, login.grant(write=True).secret_id
+
+    def is_valid(secret_id):
+        return bool(approle.look_up_secret_id(user.root, "custodes", "snapshot", secret_id))
+
+    (login, failed), (_other_login, other) = grant("a"), grant("b")
+    login.settle(failed, is_installed=False)
+    assert not is_valid(failed)
+    (_killed_login, abandoned), (login, held) = grant("a"), grant("a")
+    login.settle(held, is_installed=True)
+    assert [is_valid(one) for one in (abandoned, held, other)] == [False, True, True]
+
+
+def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
+    assert any("Nobody is notified" in note for note in user.protect()["notes"])
+    with Receiver() as receiver:
+        receiver.answer("wrong", status=404)
+        user.heartbeats = [f"{receiver.http}/wrong", f"{receiver.http}/right"]
+        result = user.protect()
+        assert len(receiver.arrived("right")) == 1
+    agent = result["hosts"][user.host.name]["snapshot"]
+    assert (
+        agent["vault_snapshot_credentials"][agent["vault_snapshot_heartbeat"]["url_credential"]] == user.heartbeats[1]
+    )
+    assert any("404" in line for line in user.said)
+    assert not any("Nobody is notified" in note for note in result["notes"])
+
+
+def test_the_kit_can_have_its_own_key(user):
+    """The simulated S3 accepts any secret key."""
+
+    def is_warned(result):
+        return any("can also write" in note for note in result["notes"])
+
+    assert is_warned(user.protect())
+    own = {**user.credentials, "secret_key": "only-reads"}
+    for result in (user.protect(vault_kit_store_credentials=own), user.protect()):
+        assert not is_warned(result)
+        assert user.kit["vault_recovery_store"][0]["secret_key"] == own["secret_key"]
+        assert user.credentials["secret_key"] not in json.dumps(user.kit)
+        assert own["secret_key"] not in json.dumps(result["hosts"])
 
 
 def test_an_empty_answer_copies_no_credentials_of_the_controller(user):
     result = user.prepare(["kit", "kit", ""])
     assert user.credentials["secret_key"] not in json.dumps(result)
-    assert result["agents"][user.host.name]["variables"]["vault_snapshot_credentials"] == {}
+    assert result["hosts"][user.host.name]["snapshot"]["vault_snapshot_credentials"] == {}
 
 
 def test_a_missing_sandbox_leaves_the_snapshot_unproven_without_asking_for_shares(user, monkeypatch):
@@ -325,14 +434,15 @@ def test_each_host_gets_the_address_of_its_own_node(cluster):
     client, expected = connect(cluster, cluster.root_token), [node.address for node in cluster.nodes]
     hosts = [inspect(node, "127.0.0.1" if number else "localhost") for number, node in enumerate(cluster.nodes[:2])]
     hosts.append(inspect(cluster.nodes[2], ansible_host="127.0.0.1"))
-    assert [node.url for node in find_nodes(client, hosts, []).values()] == expected
+    known = read_peers(client), read_members(client)
+    assert [node.url for node in find_nodes(client, hosts, [], *known).values()] == expected
     # The nodes advertise a load balancer, so only the Raft peers tell them apart.
     for host in hosts:
         host.facts["server"]["api_addr"] = expected[0].replace("127.0.0.1", "localhost")
-    assert [node.url for node in find_nodes(client, hosts, []).values()] == expected
+    assert [node.url for node in find_nodes(client, hosts, [], *known).values()] == expected
     explicit = expected[2].replace("127.0.0.1", "localhost")
     hosts[2] = inspect(cluster.nodes[2], vault_api_addr=explicit)
-    assert find_nodes(client, hosts, [])[hosts[2].name].url == explicit
+    assert find_nodes(client, hosts, [], *known)[hosts[2].name].url == explicit
     seal = hosts[0].facts["server"]["seals"][cluster.seal_type]
     assert seal == {name: value for name, value in cluster.seal[cluster.seal_type].items() if name != "current_key"}
 
@@ -386,13 +496,15 @@ def test_with_auto_unseal_the_planned_restore_test_passes(lab, tmp_path):
     cluster = lab.cluster("automatic", nodes=1)
     cluster.initialize(wait_voters=False)
     user, options = User(cluster, lab.moto), node_options(lab, cluster, tmp_path / "work")
-    assert "vault_restore_test" in proof.prove(user.protect()["proof"], LocalNode, {}).text
+    assert (
+        "vault_restore_test"
+        in proof.prove(user.protect(vault_protect_test_on_nodes=False)["proof"], LocalNode, {}).text
+    )
     tester = Host("tester", {}, {**user.host.facts, "has_program": True})
     result = user.protect(testers=[tester], answers=options["seal_credentials"].values())
     user.back_up(result, tmp_path)
     values = {
-        key.removeprefix("vault_restore_test_"): one
-        for key, one in result["restore_tests"]["tester"]["variables"].items()
+        key.removeprefix("vault_restore_test_"): one for key, one in result["hosts"]["tester"]["restore_test"].items()
     }
     (tmp_path / "credentials").mkdir()
     for name, secret in values.pop("credentials").items():

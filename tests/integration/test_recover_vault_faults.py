@@ -14,9 +14,9 @@ from pathlib import Path
 
 import pytest
 import requests
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, VaultMissedRestoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import host_steps as hosts
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import Restart
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient

@@ -43,8 +43,12 @@ def read_metric(world):
     return [line.split()[1] for line in lines if line.startswith("vault_snapshot_escrow_outdated")]
 
 
+def read_applied_index(node):
+    return node.client().sys.read_leader_status().get("raft_applied_index", 0)
+
+
 def return_to_the_kms(world, seal):
-    """Follow the runbook vault-kms-lost.md: migrate each standby, and then the former leader."""
+    """Follow the runbook vault-kms-lost.md: migrate each standby, and let one of them lead."""
     cluster, token = world.cluster, world.origin.root_token
     cluster.root_token = token
     cluster.wait_voters()
@@ -57,9 +61,15 @@ def return_to_the_kms(world, seal):
             node.client().sys.submit_unseal_key(share, migrate=True)
         wait_for("the node serves", lambda node=node: node.health() in (200, 429))
     if len(cluster.nodes) > 1:
-        leader.stop()
+        leader.client(token).sys.step_down()
+        wait_for(
+            "another node leads", lambda: any(node.health() == 200 for node in cluster.nodes if node is not leader)
+        )
     active = cluster.wait_active()
-    wait_for("the migration is complete", lambda: not active.request("GET", "sys/seal-status").json()["migration"])
+    wait_for("the migration is complete", lambda: not active.client().seal_status["migration"])
+    index = active.client().sys.read_leader_status()["raft_committed_index"]
+    for node in cluster.nodes:
+        wait_for("it has the new seal", lambda node=node: read_applied_index(node) >= index)
     cluster.restart()
 
 

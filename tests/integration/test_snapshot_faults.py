@@ -18,13 +18,13 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import download
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import upload as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     SnapshotCorruptError,
     SnapshotError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import upload as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection

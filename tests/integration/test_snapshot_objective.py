@@ -19,17 +19,12 @@ from tools.checkout import ROOT
 pytestmark = pytest.mark.slow
 
 
-def test_cronjob_and_timer_follow_the_objective_and_keep_what_is_installed(tmp_path: Path) -> None:
+def test_cronjob_follows_the_objective_and_keeps_what_is_installed(tmp_path: Path) -> None:
     old = {"url": "s3://backups/old", "retention": {"max_age_days": 400, "min_count": 7}}
-    manifest, timer = tmp_path / "cronjob.yml", tmp_path / "timer"
+    manifest = tmp_path / "cronjob.yml"
     manifest.write_text(f"snapshot.json: |\n  {json.dumps({'destinations': [old]})}\nactiveDeadlineSeconds: 99999\n")
     role = {"name": "custodes.security_dr.vault_snapshot", "tasks_from": "kubernetes.yml", "public": True}
-    template = ROOT / "roles/vault_snapshot/templates/custodes-snapshot.timer"
-    tasks = [
-        {"include_role": role},
-        {"template": {"src": str(template), "dest": str(timer)}},
-        {"include_role": role},
-    ]
+    tasks = [{"include_role": role}] * 2
     variables = {
         "ansible_python_interpreter": sys.executable,
         "vault_rpo": "30m",
@@ -51,7 +46,7 @@ def test_cronjob_and_timer_follow_the_objective_and_keep_what_is_installed(tmp_p
         check=False,
     )
     assert result.returncode == 0, result.stdout + result.stderr
-    assert "changed=2 " in result.stdout, "the second run of the role has changed the manifest"
+    assert "changed=1 " in result.stdout, "the second run of the role has changed the manifest"
     spec = list(yaml.safe_load_all(manifest.read_text()))[-1]["spec"]
     assert (spec["schedule"], spec["timeZone"]) == ("*/15 * * * *", "Etc/UTC")
     assert spec["jobTemplate"]["spec"]["activeDeadlineSeconds"] == 99999
@@ -59,4 +54,3 @@ def test_cronjob_and_timer_follow_the_objective_and_keep_what_is_installed(tmp_p
     assert (config["rpo"], config["read_back_every"]) == (1800, 96)
     assert config["destinations"][0]["retention"] == old["retention"]
     assert config["destinations"][1]["retention"]["hourly"] == 72
-    assert {"OnCalendar=*-*-* *:00/15:00 UTC", "RandomizedDelaySec=0"} <= set(timer.read_text().splitlines())

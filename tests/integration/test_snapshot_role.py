@@ -47,6 +47,14 @@ cp /srv/lab/vault.service /etc/systemd/system/vault.service
 systemctl daemon-reload
 systemctl start vault
 """
+RENAME_UNITS = """
+cd /etc/systemd/system
+systemctl disable --now custodes-snapshot.timer
+for kind in service timer; do mv custodes-snapshot.$kind vault-snapshot.$kind; done
+mkdir vault-snapshot.service.d
+printf '[Service]\\nNice=15\\n' > vault-snapshot.service.d/own.conf
+systemctl enable --now vault-snapshot.timer
+"""
 
 
 @dataclass
@@ -86,11 +94,6 @@ class Site:
         finished = self.playbook.run(*arguments, timeout=600, **changed)
         assert self.root_token not in finished.output
         return finished
-
-    def reconfigure(self, **changed: Any) -> Finished:
-        """Run the playbook without the installation of the agent, which is slow and would change nothing."""
-        unchanged = {f"__vault_snapshot_{name}": {"changed": False} for name in ("packages_installed", "installed")}
-        return self.converge("--start-at-task=Grant the agent access to Vault", **unchanged, **changed)
 
 
 @pytest.fixture(scope="module")
@@ -284,17 +287,19 @@ def test_secret_id_is_bound_and_replaced_only_after_a_login_and_the_timer_uses_i
         return site.vault.write_data(f"{role}/secret-id/lookup", data={"secret_id": secret})
 
     assert look_up(old)["data"]["cidr_list"] == [f"{site.hosts.host('vault-1').address}/32"]
-    refused = site.reconfigure(vault_snapshot_bound_cidrs=["192.0.2.1"])
+    issued = len(site.vault.list(f"{role}/secret-id")["data"]["keys"])
+    refused = site.converge(vault_snapshot_bound_cidrs=["192.0.2.1"])
     assert refused.rc != 0
     assert "Cannot log in to Vault from this host" in refused.flat_output
     assert site.run("cat", secret_file).strip() == old
     assert look_up(old)["data"]
+    assert len(site.vault.list(f"{role}/secret-id")["data"]["keys"]) == issued, "a secret ID without a holder is left"
 
     assert site.show("custodes-snapshot.timer", "UnitFileState") == "enabled"
     before = site.snapshots()
     # The role does not change an existing directory of node_exporter.
     site.run("install", "-d", "-g", "adm", "-m", "0775", "/var/lib/node-metrics")
-    finished = site.reconfigure(
+    finished = site.converge(
         vault_snapshot_only_on_leader=False,
         vault_snapshot_on_calendar="*-*-* *:*:00/5",
         vault_snapshot_randomized_delay="1s",
@@ -334,7 +339,7 @@ def test_reports_a_failed_run_and_succeeds_after_the_repair(site: Site) -> None:
     wait_for("Vault answers", lambda: is_responding(site.vault))
     site.unseal()
     before = site.snapshots()
-    repaired = site.reconfigure()
+    repaired = site.converge()
     assert repaired.rc == 0, repaired.output
     assert len(site.snapshots()) > len(before)
     assert 'vault_snapshot_last_run_result{result="success"} 1' in site.run("cat", METRICS)
@@ -402,3 +407,12 @@ def test_stopped_standby_stages_the_snapshot_instead_of_taking_one(site: Site, t
         assert site.show("custodes-standby.timer", "ActiveState") == "active"
     finally:
         site.run("sh", "-c", "rm /etc/custodes/site.json; systemctl disable --now custodes-standby.timer || true")
+
+
+def test_replaces_the_units_of_an_earlier_release(site: Site) -> None:
+    site.run("sh", "-ec", RENAME_UNITS)
+    finished = site.converge()
+    assert finished.rc == 0, finished.output
+    assert site.run("find", "/etc/systemd", "/var/lib/systemd", "-name", "*vault-snapshot*") == ""
+    assert site.show(SERVICE, "Nice") == "15", "the override is lost"
+    assert site.show("custodes-snapshot.timer", "ActiveState") == "active"

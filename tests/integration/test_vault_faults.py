@@ -16,9 +16,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import download
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import upload as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import errors
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotCorruptError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import upload as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import cluster as cluster_utils
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import health
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient

@@ -144,6 +144,14 @@ class SeaweedFS(S3Server):
         super().__init__("seaweedfs", command, directory, ready=self._answers, env=self._key())
         (directory / "data").mkdir(mode=0o700, parents=True)
 
+    def replace_secret_key(self, secret_key: str) -> None:
+        """Restart the server, so that it accepts only this secret key."""
+        self.kill()
+        self.secret_key = secret_key
+        self.env |= self._key()
+        del self._s3
+        self.start()
+
     def _key(self) -> dict[str, str]:
         return {"AWS_ACCESS_KEY_ID": self.access_key, "AWS_SECRET_ACCESS_KEY": self.secret_key}
 

@@ -9,6 +9,8 @@ It shares no name or path with the role vault_server. `python -m lab.molecule up
     python -m lab.estate wipe           # destroy all data, and start empty nodes
     python -m lab.estate shamir         # wipe, and initialize a new cluster with a Shamir seal
     python -m lab.estate awskms         # the same with auto-unseal; only with LAB_EXTRA=1, which starts a KMS
+    python -m lab.estate lose-kms       # wipe, and start the nodes without a seal
+    python -m lab.estate renew-ca       # give the nodes certificates of a new CA, which replaces that in VAULT_CACERT
 """
 
 from __future__ import annotations
@@ -22,15 +24,16 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 import requests
 import yaml
 
 from .binaries import server
-from .hosts import Host, Hosts, podman
+from .hosts import Host, Hosts, podman, wheels
 from .lab import Lab
 from .operator_shell import create_home
-from .pki import write_private
+from .pki import Authority, write_private
 from .playbook import ROOT
 from .processes import LabError, wait_for
 
@@ -39,6 +42,17 @@ TESTER = "tester"
 """A further host, with the server's program, for the group vault_restore_test."""
 MOUNTED_PROGRAM = "/srv/vault"
 SECRET = "apps/data/database"
+
+ADMINISTRATOR_POLICY = """\
+path "sys/mounts" { capabilities = ["read"] }
+path "sys/mounts/*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }
+path "sys/auth" { capabilities = ["read"] }
+path "sys/auth/*" { capabilities = ["create", "update", "delete", "sudo"] }
+path "auth/*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }
+path "sys/policies/acl" { capabilities = ["list"] }
+path "sys/policies/acl/*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }
+"""
+"""Manages mounts, auth methods and policies. It reads no secret, no snapshot and no state of Raft."""
 
 _UNIT = """\
 [Unit]
@@ -88,6 +102,10 @@ chown -R secrets: /srv/secrets
 chmod -R go= /srv/secrets
 systemctl enable --quiet secrets
 """
+_RENEW = """
+for name in company-ca.crt node.crt node.key; do printf %s "$1" > /srv/secrets/tls/$name; shift; done
+systemctl kill --signal=HUP secrets
+"""
 _DESTROY = """
 systemctl kill --signal=KILL secrets 2> /dev/null || true
 systemctl stop secrets
@@ -131,16 +149,28 @@ class Estate:
                 self._write("sys/storage/raft/autopilot/configuration", {"server_stabilization_time": "1s"})
         self._write("sys/mounts/apps", {"type": "kv", "options": {"version": "2"}})
         self._write(SECRET, {"data": {"password": self.state["value"]}})
+        self._write("sys/policies/acl/admin", {"policy": ADMINISTRATOR_POLICY})
+        administrator = self._request(first, "auth/token/create-orphan", {"policies": ["admin"]})
+        self.state["administrator_token"] = administrator["auth"]["client_token"]
         readiness = "failure_tolerance" if len(self.state["urls"]) > 2 else "healthy"
         self._wait(first, "sys/storage/raft/autopilot/state", readiness)
         self._save()
+
+    def renew_ca(self) -> None:
+        """Replace the CA and the certificates of the nodes, without a restart."""
+        authority = Authority(self._directory / "renewed", "renewed CA")
+        Path(self.state["environment"]["VAULT_CACERT"]).write_bytes(authority.ca_file.read_bytes())
+        for name, node, url in zip(NODES, self.state["containers"], self.state["urls"], strict=True):
+            files = (authority.ca_file, *authority.issue(name, [name, str(urlsplit(url).hostname)]))
+            podman("exec", node, "sh", "-ec", _RENEW, "sh", *(file.read_text() for file in files))
+            self._wait(url, "sys/leader", "leader_address")
 
     def list_state(self) -> Iterator[str]:
         """Yield lines that differ after a change to the nodes, the kit, or the mounts, policies and logins."""
         for number, node in enumerate(self.state["containers"]):
             find = ("find", "/etc", "/opt", "/usr/local", "-type", "f", "-printf", f"{NODES[number]} %p %m %T@\\n")
             yield from podman("exec", node, *find).splitlines()
-        for file in Path(self.state["environment"]["HOME"]).glob("vault-kit/**/*"):
+        for file in Path(self.state["environment"]["HOME"]).glob("*-kit/**/*"):
             yield f"{file} {file.stat().st_mtime_ns}"
         logins = (f"auth/custodes/role/{role}/secret-id?list=true" for role in ("snapshot", "recovery", "restore-test"))
         for path in ("sys/mounts", "sys/auth", "sys/policies/acl?list=true", "custodes/metadata/canary", *logins):
@@ -156,6 +186,7 @@ class Estate:
             f"# Store: {state['store']}",
             "# Its access key and secret key are those below.",
             f"# Key shares: {' '.join(state['shares'])}",
+            f"# Token with the usual policy of an administrator: {state['administrator_token']}",
             f"# {SECRET} has the password {state['value']}",
             *(f"export {name}={shlex.quote(value)}" for name, value in state["environment"].items()),
             "cd",
@@ -227,6 +258,9 @@ def create(hosts: Hosts, lab: Lab, directory: Path) -> dict[str, Any]:
         "VAULT_CACERT": str(lab.authority.ca_file),
         "AWS_ACCESS_KEY_ID": s3.access_key,
         "AWS_SECRET_ACCESS_KEY": s3.secret_key,
+        # The nodes reach no package index. This directory stands for that of the controller.
+        "PIP_NO_INDEX": "1",
+        "PIP_FIND_LINKS": str(wheels()),
     }
     variables = {
         "lab_directory": str(directory),
@@ -241,6 +275,8 @@ def create(hosts: Hosts, lab: Lab, directory: Path) -> dict[str, Any]:
         kms = lab.moto
         keys = variables["lab_kms"] = {"access_key": kms.access_key, "secret_key": kms.secret_key}
         options = {"region": kms.region, "endpoint": kms.endpoint, "kms_key_id": kms.key_id, **keys}
+        lab.receiver.switches["secret_key"] = s3.replace_secret_key
+        variables |= {"lab_control": f"{lab.receiver.http}/control", "lab_heartbeat": f"{lab.receiver.http}/heartbeat"}
         seals["awskms"] = format_seal("awskms", options)
     state = {
         "containers": [node.container for node in nodes],
@@ -255,8 +291,8 @@ def create(hosts: Hosts, lab: Lab, directory: Path) -> dict[str, Any]:
 
 def main(arguments: list[str]) -> int:
     """Run the command line; return its exit status."""
-    if arguments not in (["list"], ["wipe"], ["shamir"], ["awskms"]):
-        sys.stderr.write("usage: python -m lab.estate list|wipe|shamir|awskms\n")
+    if arguments not in (["list"], ["wipe"], ["shamir"], ["awskms"], ["lose-kms"], ["renew-ca"]):
+        sys.stderr.write("usage: python -m lab.estate list|wipe|shamir|awskms|lose-kms|renew-ca\n")
         return 2
     try:
         estate = Estate(ROOT / "build" / "molecule-protect")
@@ -264,6 +300,10 @@ def main(arguments: list[str]) -> int:
             print("\n".join(estate.list_state()))
         elif arguments == ["wipe"]:
             estate.wipe()
+        elif arguments == ["lose-kms"]:
+            estate.wipe("")
+        elif arguments == ["renew-ca"]:
+            estate.renew_ca()
         else:
             estate.initialize(arguments[0])
     except (LabError, OSError) as error:

@@ -235,7 +235,7 @@ SCENARIOS = {
     "default": Scenario(("vault-1", "vault-2", "vault-3"), vault_mounts, vault_inventory, missing_vault),
     "protect": Scenario(
         (*estate.NODES, estate.TESTER) if _IS_LONG else estate.NODES,
-        lambda directory: {vault_binary(): estate.MOUNTED_PROGRAM, **_agent_mounts(directory)},
+        lambda _directory: {vault_binary(): estate.MOUNTED_PROGRAM},
         estate.create,
         missing_vault,
     ),

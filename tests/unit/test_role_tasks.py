@@ -27,10 +27,8 @@ def find_task(file: str, name: str) -> dict[str, Any]:
 
 
 def test_python_imports_nothing_from_the_working_directory() -> None:
-    for file, name in (("preflight", "Python version"), ("access", "is an IP address")):
-        assert find_task(f"vault_snapshot/tasks/{file}.yml", name)["ansible.builtin.command"]["argv"][1] == "-I"
+    assert find_task("vault_snapshot/tasks/python.yml", "add pip")["ansible.builtin.command"]["argv"][1] == "-I"
     pip = find_task("vault_snapshot/tasks/python.yml", "Install the Python packages")["ansible.builtin.pip"]
-    assert pip["virtualenv_command"].endswith(" -I -m venv")
     assert pip["chdir"] == "{{ __vault_snapshot_home }}"
 
 
@@ -89,14 +87,9 @@ def test_roles_refuse_unsafe_input_without_showing_secrets(tmp_path: Path) -> No
             vault_server_seal_type="awskms",
             vault_server_archive="https://127.0.0.1/bao_2.7.0.zip?private_token=sesame",
         ),
-        render_unit("vault_snapshot", "custodes-snapshot.service"),
         render_unit("host_detection", "custodes-detection.service"),
     ]
-    variables = [
-        f"{ROLES}/{role}/{kind}/main.yml"
-        for role in ("vault_snapshot", "host_detection")
-        for kind in ("defaults", "vars")
-    ]
+    variables = [f"{ROLES}/host_detection/{kind}/main.yml" for kind in ("defaults", "vars")]
     play = {"hosts": "all", "gather_facts": False, "vars_files": variables, "tasks": tasks}
     play["vars"] = {"vault_server_install_method": "archive"}
     (tmp_path / "play.yml").write_text(json.dumps([play]))
@@ -118,5 +111,5 @@ def test_roles_refuse_unsafe_input_without_showing_secrets(tmp_path: Path) -> No
     assert "another user can write to it" in output
     assert "The URL of an archive must start with" in output
     assert "Cannot use bao_2.7.0.zip: OpenBao 2.7" in output
-    assert output.count("ReadWritePaths=-/var/lib/prometheus") == 2
+    assert output.count("ReadWritePaths=-/var/lib/prometheus") == 1
     assert "node-exporter" not in output

@@ -98,11 +98,10 @@ def test_warns_if_alertmanager_publishes_a_url(kind: str, version: str, warns: b
     assert bool(describe_exposed_urls(receivers, lambda: f"amtool, version {version} (branch: HEAD)")) == warns
 
 
-@pytest.mark.parametrize(("file", "dest"), [("configure", "config_file"), ("python", "requirements.lock")])
-def test_private_file_exists_before_it_gets_its_content(file: str, dest: str) -> None:
-    tasks = yaml.safe_load((Path(__file__).parents[2] / f"roles/vault_snapshot/tasks/{file}.yml").read_text())
+def test_private_file_exists_before_it_gets_its_content() -> None:
+    tasks = yaml.safe_load((Path(__file__).parents[2] / "roles/vault_snapshot/tasks/python.yml").read_text())
     copies = [task.get("ansible.builtin.copy", {}) for task in tasks]
-    first, _second = (copy for copy in copies if dest in copy.get("dest", ""))
+    first, _second = (copy for copy in copies if "requirements.lock" in copy.get("dest", ""))
     assert (first["content"], first["force"], first["mode"]) == ("", False, "0600")
 
 

@@ -253,7 +253,7 @@ def test_plugins_run_on_python_3_9() -> None:
 @pytest.mark.slow
 def test_execution_environment_provides_all_plugin_imports() -> None:
     requirements = (ROOT / "meta" / "ee-requirements.txt").read_text(encoding="utf-8").split()
-    # boto3 and requests install botocore and urllib3; ansible-core installs jinja2, markupsafe and yaml.
+    # boto3 and requests install botocore and urllib3; ansible-core installs jinja2, markupsafe, packaging and yaml.
     import_names = {"pyOpenSSL": "OpenSSL", "google-cloud-storage": "google", "azure-storage-blob": "azure"}
     requirements += [
         *(ROOT / "meta" / "optional-requirements.txt").read_text(encoding="utf-8").split(),
@@ -265,6 +265,7 @@ def test_execution_environment_provides_all_plugin_imports() -> None:
         "urllib3",
         "jinja2",
         "markupsafe",
+        "packaging",
         "yaml",
     }
     required_packages = get_top_level_packages({name for path in python_files("plugins") for name in imports(path)})
@@ -329,6 +330,6 @@ def test_private_variables_are_defined() -> None:
     text = "".join(
         file.read_text() for directory in ("roles", "playbooks") for file in (ROOT / directory).rglob("*.yml")
     )
-    defined = {*re.findall(r"(__\w+)'?:", text), *re.findall(r"(?:register|_var): (__\w+)", text)}
+    defined = {*re.findall(r"(__\w+)'?:", text), *re.findall(r"(?:register|_var|results): (__\w+)", text)}
     # __param_target is a label of Prometheus, and __value is a variable of Grafana.
     assert set(re.findall(r"\b__[a-z]\w+[a-z]\b", text)) - defined - {"__param_target", "__value"} == set()

@@ -64,9 +64,7 @@ REVIEWED_PATHS = {
 """Beginnings of paths, by the reason why Ansible's modules may use them."""
 
 REVIEWED_LOOPS = {
-    "playbooks/protect_vault.yml": "Only root can write to /etc/custodes.",
     "roles/vault_snapshot/tasks/objective.yml": "The files are in /etc, or the operator chose the path.",
-    "roles/vault_snapshot/tasks/install.yml": "Only root can write to /opt and /etc.",
 }
 """Files with a task that takes its path from a loop."""
 

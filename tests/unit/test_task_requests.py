@@ -28,7 +28,6 @@ NEEDS_LOGIN = {
     "roles/vault_server/tasks/verify.yml": {"vault_audit_file"},
     "roles/vault_server/tasks/votes.yml": {"_vault_standby_votes"},
     "roles/vault_server/tasks/wait.yml": {"vault_cluster_info"},
-    "roles/vault_snapshot/tasks/access.yml": {"vault_snapshot_access", "vault_raft_snapshot"},
 }
 
 

@@ -59,7 +59,6 @@
       ansible.builtin.raw: |
         set -e
         systemctl is-active degraded-detection.timer
-        systemctl is-active vault-snapshot.timer
         echo '0 5 * * * root /bin/true' > /etc/cron.d/waiting
         systemctl start degraded-detection.service
         grep -q /etc/cron.d/waiting /var/log/security/alerts.log
@@ -82,21 +81,16 @@
           to: first
           destinations: "{{ lab_destinations + lab_more_destinations }}"
 
-    - name: Upgrade the units of the snapshot agent
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_snapshot
-        tasks_from: service
-
     - name: List the timers, and the files of the earlier units
       ansible.builtin.raw: >-
-        systemctl list-units --all --plain --no-legend '*-detection.timer' '*-snapshot.timer' | cut -d ' ' -f 1;
-        find /etc/systemd /var/lib/systemd -name '*degraded-*' -o -name '*vault-snapshot*'
+        systemctl list-units --all --plain --no-legend '*-detection.timer' | cut -d ' ' -f 1;
+        find /etc/systemd /var/lib/systemd -name '*degraded-*'
       register: units
       changed_when: false
 
-    - name: Verify that one timer of each is left
+    - name: Verify that one timer is left
       ansible.builtin.assert:
-        that: units.stdout_lines | sort == ['custodes-detection.timer', 'custodes-snapshot.timer']
+        that: units.stdout_lines == ['custodes-detection.timer']
         fail_msg: "{{ units.stdout }}"
 
     - name: Verify that the waiting alert and the cron job from before the upgrade are logged and sent once

@@ -6,10 +6,13 @@ all:
     lab_estate: "{{ lookup('ansible.builtin.file', lab_directory ~ '/estate.json') | from_json }}"
     lab_home: "{{ lab_estate.environment.HOME }}"
     lab_kit_password: correct horse battery staple
+    lab_remove_agent: >-
+      cd /etc/systemd/system && systemctl disable --now custodes-*.timer && rm -r custodes-* /etc/custodes /opt/custodes /var/lib/custodes
     lab_answers:
       (?i)password: "{{ lab_kit_password }}"
       access_key for s3: "{{ lab_estate.environment.AWS_ACCESS_KEY_ID }}"
       secret_key for s3: "{{ lab_estate.environment.AWS_SECRET_ACCESS_KEY }}"
+      heartbeat service: ""
       key shares: "{{ lab_estate.shares | join(' ') }}"
     lab_verdicts: >-
       {{ (lookup('ansible.builtin.file', lab_home ~ '/vault-assessment.json') | from_json).disasters | items2dict(key_name='id', value_name='verdict') }}

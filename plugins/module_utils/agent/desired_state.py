@@ -41,6 +41,7 @@ class DesiredState(NamedTuple):
         config: content of the command's configuration file.
         credentials: secrets by name.
         units: content of the systemd units by name: services, and at least one timer. The first service is verified.
+        directory: directory of the configuration and of the credentials.
     """
 
     command: str
@@ -49,6 +50,7 @@ class DesiredState(NamedTuple):
     config: Mapping[str, Any]
     credentials: Mapping[str, str]
     units: Mapping[str, str]
+    directory: str = CONFIG_DIRECTORY
 
     @property
     def service(self) -> str:
@@ -60,7 +62,11 @@ class DesiredState(NamedTuple):
 
     @property
     def config_file(self) -> str:
-        return f"{CONFIG_DIRECTORY}/{self.command}.json"
+        return f"{self.directory}/{self.command}.json"
+
+    def credential_path(self, name: str) -> str:
+        """Return the path of a credential."""
+        return f"{self.directory}/credentials/{name}"
 
     def validate(self) -> None:
         """Raise ServiceError if a name is invalid or the units are not services and timers."""
@@ -93,6 +99,7 @@ class File(NamedTuple):
     description: str
     before: str
     after: str
+    gid: int = -1
 
 
 class Host:
@@ -126,12 +133,14 @@ class Host:
 
     def is_up_to_date(self, file: File) -> bool:
         """Return whether a file has the expected content, owner and mode."""
-        change = Change(file.path, self._read_content(file.path), Content(file.content, file.mode, os.geteuid()))
+        change = Change(
+            file.path, self._read_content(file.path), Content(file.content, file.mode, os.geteuid(), file.gid)
+        )
         return not is_pending(change) and not self.path(file.path).is_symlink()
 
     def write(self, file: File) -> None:
         """Write the file atomically. Raises FileError."""
-        put(str(self.path(file.path)), Content(file.content, file.mode))
+        put(str(self.path(file.path)), Content(file.content, file.mode, gid=file.gid))
 
     def list_other_configs(self, command: str) -> list[str]:
         """Return the configurations of the agent's other commands."""
@@ -142,17 +151,16 @@ class Host:
         )
 
 
-def build_desired_files(host: Host, desired: DesiredState, agent: bytes, interpreter: str) -> list[File]:
+def build_desired_files(host: Host, desired: DesiredState, agent: bytes, new_agent: bytes) -> list[File]:
     """Return all expected files in write order. The units come last, because they use the other files.
 
     Unchanged credentials are included. The diffs do not contain the credentials.
     """
-    new_agent = zipapp.build(interpreter)
     expected_files = [
         File(desired.path, new_agent, zipapp.MODE, "agent", zipapp.describe(agent), zipapp.describe(new_agent))
     ]
     for name, value in sorted(desired.credentials.items()):
-        path = credential_path(name)
+        path = desired.credential_path(name)
         existing = MASK if host.path(path).exists() else ""
         expected_files.append(File(path, str(value).encode(), 0o600, f"credential {name}", existing, f"{MASK}, new"))
     config = (json.dumps(desired.config, indent=2, sort_keys=True, ensure_ascii=False) + "\n").encode()
@@ -166,11 +174,6 @@ def build_desired_files(host: Host, desired: DesiredState, agent: bytes, interpr
         before = host.read(path).decode(errors="replace")
         expected_files.append(File(path, text.encode(), 0o644, f"unit {name}", before, text))
     return expected_files
-
-
-def credential_path(name: str) -> str:
-    """Return the path of a credential."""
-    return f"{CONFIG_DIRECTORY}/credentials/{name}"
 
 
 def credential_names(config: Any) -> set[str]:
@@ -196,7 +199,7 @@ def find_unused_credentials(host: Host, desired: DesiredState, needed_names: set
     return sorted(
         name
         for name in command_credentials - needed_names - other_credentials
-        if host.path(credential_path(name)).is_file()
+        if host.path(desired.credential_path(name)).is_file()
     )
 
 

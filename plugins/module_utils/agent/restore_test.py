@@ -6,11 +6,13 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
 from ..base.text import escape_line
+from ..base.untrusted import load_json
 from .config import enable_site_packages, read_config
 
 if TYPE_CHECKING:
@@ -21,6 +23,7 @@ if TYPE_CHECKING:
 CONFIG = "/etc/custodes/restore-test.json"
 
 OK, FAILED = 0, 1
+SKIPPED = "Restore test skipped"
 
 
 class RestoreTest:
@@ -36,6 +39,8 @@ class RestoreTest:
         mode.add_argument("--last", action="store_true", help="print the report of the last run")
         mode.add_argument("--clean", action="store_true", help="remove the data of a node whose run was killed")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
+        mode.add_argument("--escrow", action="store_true", help="make an escrow snapshot; protect_vault uses this")
+        parser.add_argument("--if-due", action="store_true", help="on a Vault node, skip a test that is not its turn")
         parser.add_argument("--accept-loss", action="store_true", help="accept a snapshot with far fewer secrets")
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
@@ -45,6 +50,7 @@ class RestoreTest:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
         from ..offline import restore_test  # noqa: PLC0415
+        from ..stores.options import parse_stores  # noqa: PLC0415
 
         config = read_config(options.config, environ)
         try:
@@ -54,6 +60,16 @@ class RestoreTest:
                 return OK
             if options.clean:
                 restore_test.clean(settings)
+                return OK
+            if options.escrow:
+                from ..offline.host_escrow import make_escrow  # noqa: PLC0415
+
+                # The request has key shares, which must not be arguments.
+                store = parse_stores(config["stores"], "stores")[0]
+                out.write(f"{make_escrow(settings, store, load_json(sys.stdin.read()), environ)['name']}\n")
+                return OK
+            if options.if_due and (reason := restore_test.skip_unless_due(settings)):
+                out.write(f"{SKIPPED}: {escape_line(reason)}\n")
                 return OK
             report = (
                 restore_test.run(settings, environ, accept_loss=options.accept_loss)

@@ -36,6 +36,7 @@ from ..base.renamed import AGENT_UNITS
 from ..base.run_lock import LOCK
 from ..base.times import to_unix_time
 from ..base.untrusted import load_json
+from . import zipapp
 from .desired_state import (
     CONFIG_DIRECTORY,
     PYTHON,
@@ -45,11 +46,9 @@ from .desired_state import (
     Host,
     build_desired_files,
     credential_names,
-    credential_path,
     find_unused_credentials,
 )
 from .service_files import check_service_files
-from .zipapp import parse_interpreter
 
 CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]
 """Runs a program with additional environment variables. Returns exit code, standard output, standard error."""
@@ -101,12 +100,19 @@ class Service:
         run: runs a program.
         root: directory to use as "/".
         check_mode: whether to run in check mode. The new files are still validated.
+
+    Attributes:
+        build_agent: returns the agent for an interpreter. That takes seconds, so several services can share a cache.
     """
+
+    earlier_units: Mapping[str, str] = AGENT_UNITS
+    _check_option = "--check-config"
 
     def __init__(self, desired: DesiredState, run: CommandRunner, root: str = "/", *, check_mode: bool = False) -> None:
         self.desired = desired
         self.host = Host(root)
         self._run, self._check_mode = run, check_mode
+        self.build_agent: Callable[[str], bytes] = zipapp.build
         self._changes: list[str] = []
         self._warnings: list[str] = []
 
@@ -116,8 +122,8 @@ class Service:
         desired, agent = self.desired, self.host.read(self.desired.path)
         unit_file = self.host.path(f"{UNITS_DIRECTORY}/{desired.service}")
         check_service_files(unit_file, desired.units[desired.service], desired.config)
-        interpreter = desired.interpreter or parse_interpreter(agent) or PYTHON
-        all_files = build_desired_files(self.host, desired, agent, interpreter)
+        interpreter = desired.interpreter or zipapp.parse_interpreter(agent) or PYTHON
+        all_files = self._build_files(agent, interpreter)
         changed_files = [file for file in all_files if not self.host.is_up_to_date(file)]
         unused_credentials = find_unused_credentials(
             self.host, desired, credential_names(desired.config) | set(desired.credentials)
@@ -128,12 +134,15 @@ class Service:
         for file in changed_files:
             self._apply_change(file.description, self.host.write, file)
         for name in unused_credentials:
-            self._apply_change(f"credential {name} removed", self._remove, credential_path(name))
+            self._apply_change(f"credential {name} removed", self._remove, self.desired.credential_path(name))
         units = self._activate_timer(changed_files)
         self._remove_earlier_units(move_overrides=True)
         report, ran = self._verify_service(units, all_files, changed=bool(self._changes)) if verify else (None, False)
         diffs = [build_diff(file.path, file.before, file.after) for file in changed_files]
         return Outcome(list(dict.fromkeys(self._changes)), diffs, report, ran, self._warnings)
+
+    def _build_files(self, agent: bytes, interpreter: str) -> list[File]:
+        return build_desired_files(self.host, self.desired, agent, self.build_agent(interpreter))
 
     def uninstall(self, *, purge: bool = False) -> Outcome:
         """Stop and remove the service. Keep its data unless `purge` is set. Raises ServiceError and FileError."""
@@ -151,7 +160,9 @@ class Service:
         # Stop the timer first, because it would start the service again.
         for name in sorted(loaded_units, reverse=True):
             self._apply_change(f"{name} stopped", self._systemctl, "stop", name)
-        credentials = [credential_path(name) for name in find_unused_credentials(self.host, desired, set())]
+        credentials = [
+            self.desired.credential_path(name) for name in find_unused_credentials(self.host, desired, set())
+        ]
         metrics = [path for path in [config.get("metrics_file")] if isinstance(path, str)]
         stamps = [f"/var/lib/systemd/timers/stamp-{name}" for name in desired.timers]
         removable = [*units, *stamps, *credentials, *metrics, *(self._list_purgeable_files(config) if purge else [])]
@@ -180,7 +191,7 @@ class Service:
         """Remove the units that ran this command under an earlier name. Both names use the same files."""
         desired = self.desired
         runs_agent = rf"(?m)^ExecStart=\S+ {re.escape(desired.command)} .*--config {re.escape(desired.config_file)}$"
-        for earlier, successor in AGENT_UNITS.items():
+        for earlier, successor in self.earlier_units.items():
             timer, service = f"{earlier}.timer", f"{earlier}.service"
             if f"{successor}.timer" not in desired.units or service in desired.units:
                 continue
@@ -196,7 +207,8 @@ class Service:
                 elif self._exists(source):
                     self._apply_change(f"{source} moved to {target}", self._move, source, target)
             # The service comes last, because an interrupted run recognizes the units by it.
-            for path in filter(self._exists, (f"{UNITS_DIRECTORY}/{timer}", f"{UNITS_DIRECTORY}/{service}")):
+            stamp = f"/var/lib/systemd/timers/stamp-{timer}"
+            for path in filter(self._exists, (stamp, f"{UNITS_DIRECTORY}/{timer}", f"{UNITS_DIRECTORY}/{service}")):
                 self._apply_change(f"{path} removed", self._remove, path)
             self._apply_change("", self._systemctl, "daemon-reload")
             self._apply_change("", self._run, ["systemctl", "reset-failed", timer, service], {})
@@ -240,7 +252,8 @@ class Service:
 
     def _create_directories(self) -> None:
         config = self.desired.config
-        modes = {CONFIG_DIRECTORY: 0o755, f"{CONFIG_DIRECTORY}/credentials": 0o700}
+        directory = self.desired.directory
+        modes = {CONFIG_DIRECTORY: 0o755, directory: 0o755, f"{directory}/credentials": 0o700}
         modes.update((config[name], mode) for name, mode in DIRECTORIES.items() if config.get(name))
         if config.get("metrics_file"):
             modes[os.path.dirname(config["metrics_file"])] = 0o755
@@ -284,7 +297,7 @@ class Service:
                 target = {
                     self.desired.path: directory / "agent" / "custodes",
                     self.desired.config_file: config,
-                    **{credential_path(name): credentials / name for name in self.desired.credentials},
+                    **{self.desired.credential_path(name): credentials / name for name in self.desired.credentials},
                 }.get(file.path, directory / "units" / os.path.basename(file.path))
                 put(str(target), Content(self._get_staged_content(file, interpreter), 0o600))
             if any(file.description == "agent" for file in changed_files):
@@ -297,7 +310,7 @@ class Service:
     def _copy_credentials(self, directory: Path) -> None:
         """Copy the credentials that the configuration references but that this task does not manage."""
         for name in credential_names(self.desired.config) - set(self.desired.credentials):
-            content = self.host.read(credential_path(name))
+            content = self.host.read(self.desired.credential_path(name))
             if content:
                 put(str(directory / name), Content(content, 0o600))
 
@@ -316,11 +329,11 @@ class Service:
             )
 
     def _check_config(self, interpreter: str, agent: Path, config: Path, credentials: Path) -> None:
-        command = [interpreter, "-I", str(agent), self.desired.command, "--check-config", "--config", str(config)]
+        command = [interpreter, "-I", str(agent), self.desired.command, self._check_option, "--config", str(config)]
         code, out, err = self._run(command, {"CREDENTIALS_DIRECTORY": str(credentials)})
         if code != 0:
             output = (err or out).strip().replace(str(config), self.desired.config_file)
-            output = output.replace(str(credentials), f"{CONFIG_DIRECTORY}/credentials")
+            output = output.replace(str(credentials), f"{self.desired.directory}/credentials")
             raise ServiceError(f"The configuration is invalid: {output[-1500:]} Nothing was changed.")
 
     def _check_units(self, directory: Path) -> None:

@@ -20,9 +20,12 @@ from .config import enable_site_packages, read_config, switch_to_directory_owner
 if TYPE_CHECKING:
     import argparse
 
+    from ..backup.settings import Settings
+
 CONFIG = "/etc/custodes/snapshot.json"
 
 OK, FAILED = 0, 1
+LOGIN_FAILED = "Cannot log in to Vault from this host"
 
 
 class Snapshot:
@@ -47,6 +50,7 @@ class Snapshot:
         parser.add_argument("--limit", type=int, default=20, help="rows of list (default: %(default)s)")
         mode.add_argument("--once", action="store_true", help="take one snapshot now")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
+        mode.add_argument("--check-login", action="store_true", help="validate the configuration, and log in to Vault")
         mode.add_argument(
             "--recovery-kit", metavar="DIRECTORY", help="create a directory with recovery.yml for this backup"
         )
@@ -92,7 +96,9 @@ class Snapshot:
                 settings = Settings.from_config(config, environ)
             except CustodesError as error:
                 raise ConfigError(f"{options.config}: {error}") from error
-            if options.check_config:
+            if options.check_login:
+                _check_login(settings)
+            if options.check_config or options.check_login:
                 out.write(f"{options.config} is valid.\n")
             else:
                 out.write(_write_recovery_kit(options.recovery_kit, settings.vault, config["destinations"]))
@@ -114,6 +120,17 @@ class Snapshot:
         result = with_earlier_keys(report.to_dict(), RESULTS["vault_snapshot_backup"])
         out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else format_report(result))
         return OK if report.ok else FAILED
+
+
+def _check_login(settings: Settings) -> None:
+    """Unlike a backup, this also logs in on a standby. Raises ConfigError."""
+    from ..vault import auth  # noqa: PLC0415
+
+    try:
+        with auth.session(settings.connection, settings.vault):
+            pass
+    except CustodesError as error:
+        raise ConfigError(f"{LOGIN_FAILED}: {error}") from error
 
 
 def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:

@@ -18,6 +18,7 @@ import json
 import os
 import re
 import subprocess
+import tokenize
 import zipfile
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
@@ -148,8 +149,15 @@ def build_for_pod(interpreter: str) -> bytes:
 
 
 def _shorten_docstrings(code: bytes) -> bytes:
-    """Empty the docstrings of modules and functions, and keep the first line of others. Line numbers stay right."""
+    """Empty the docstrings of modules and functions, and keep the first line of others. Drop the comments.
+
+    Line numbers stay right.
+    """
     lines = code.split(b"\n")
+    for token in tokenize.tokenize(io.BytesIO(code).readline):
+        if token.type == tokenize.COMMENT:
+            number, column = token.start
+            lines[number - 1] = token.line[:column].rstrip().encode()
     for node in _walk_statements(ast.parse(code)):
         if isinstance(node, (ast.Module, ast.FunctionDef)) and ast.get_docstring(node):
             text = node.body[0]

@@ -62,7 +62,7 @@ STEP_DETAILS = {"index": "raft_index", "kept": "backup", "not_used": "skipped_sn
 """Keys in the details of the steps of a recovery record."""
 
 AGENT_UNITS = {"degraded-detection": "custodes-detection"}
-"""Services and their timers. The role vault_snapshot replaces its own units."""
+"""Services and their timers. `SnapshotService` has those of the snapshot agent."""
 
 RESULTS = {
     "agent_service": {"blind": "blind_spots"},

@@ -52,3 +52,9 @@ def decode_certificates(data: bytes) -> str:
 
         return ssl.DER_cert_to_PEM_cert(data)
     return re.sub(r"(?m)^[ \t]+", "", decode_text(data).encode("ascii", "ignore").decode())
+
+
+def select_certificates(text: str) -> str:
+    """Return each certificate of a PEM text once, without the private key that the text may also have."""
+    blocks = re.findall(r"(?s)-----BEGIN (?:TRUSTED )?CERTIFICATE-----.*?CERTIFICATE-----", text)
+    return "".join(f"{block}\n" for block in dict.fromkeys(blocks))

@@ -45,7 +45,7 @@ def read_config(server: ServerProcess, seal_type: str) -> ServerConfig:
             if text.lstrip().startswith("{"):
                 settings.update(content := load_json(text))
                 stanzas += _list_audit_stanzas(content.get("audit"))
-                seal.update(_merge(_merge(settings.get("seal")).get(seal_type)))
+                seal.update(merge_block(merge_block(settings.get("seal")).get(seal_type)))
             else:
                 settings.update(read_settings(text))
                 stanzas += [header for header in read_stanzas(text) if header.startswith("audit")]
@@ -72,8 +72,8 @@ def read_options(server: ServerProcess) -> tuple[dict[str, Any], dict[str, dict[
         for text in read_files(server.arguments):
             if text.lstrip().startswith("{"):
                 content = load_json(text)
-                settings.update({**content, **_merge(_merge(content.get("storage")).get("raft"))})
-                seals.update({kind: _merge(seal) for kind, seal in _merge(content.get("seal")).items()})
+                settings.update({**content, **merge_block(merge_block(content.get("storage")).get("raft"))})
+                seals.update({kind: merge_block(seal) for kind, seal in merge_block(content.get("seal")).items()})
             else:
                 settings.update(read_settings(text))
                 stanzas = read_stanzas(text).items()
@@ -101,10 +101,10 @@ def read_files(arguments: Sequence[str]) -> Iterator[str]:
 
 def _list_audit_stanzas(block: Any) -> list[str]:
     kinds = [item for part in _list_parts(block) for item in part.items()]
-    return [f'audit "{kind}" "{path.strip("/")}"' for kind, devices in kinds for path in _merge(devices)]
+    return [f'audit "{kind}" "{path.strip("/")}"' for kind, devices in kinds for path in merge_block(devices)]
 
 
-def _merge(block: Any) -> dict[str, Any]:
+def merge_block(block: Any) -> dict[str, Any]:
     """Return a configuration block as one dict."""
     return {name: value for part in _list_parts(block) for name, value in part.items()}
 

@@ -52,6 +52,15 @@ def find_server(main_pid: int, port: int) -> ServerProcess:
     return server
 
 
+def find_server_unit(
+    run: Callable[[Sequence[str]], tuple[int, str]], service: str | None, port: int
+) -> tuple[ServerProcess, str]:
+    """Return the server and its unit, or "" if it has none. Without `service`, try the usual units."""
+    units = {read_main_pid(run, unit): unit for unit in ([service] if service else ["vault", "openbao", "bao"])}
+    process = find_server(max(units), port)
+    return process, units.get(process.pid) or find_unit(process, run)
+
+
 def read_main_pid(run: Callable[[Sequence[str]], tuple[int, str]], service: str | None) -> int:
     """Return the main process of a systemd unit, or 0. `run` returns the exit code and the output of a program."""
     output = run(["systemctl", "show", "--property=MainPID", "--value", "--", service])[1] if service else ""

@@ -108,6 +108,7 @@ class Request:
         timeout: Timeout for a single operation, in seconds.
         extra_config: HCL for both ephemeral nodes.
         sha256: Expected checksum of `source`, if it is known.
+        allowed_hosts, read_only_paths: Further things that the sandbox lets the nodes use, as in `NodeOptions`.
     """
 
     source: Path
@@ -122,6 +123,8 @@ class Request:
     extra_config: str = ""
     sha256: Optional[str] = None
     warn: Callable[[str], None] = lambda _message: None
+    allowed_hosts: Sequence[str] = ()
+    read_only_paths: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -156,8 +159,11 @@ class _Nodes:
 
     def _open_sandbox(self, stack: ExitStack, directory: Path, seal: Seal) -> Sandbox:
         extra_config = self.request.extra_config
-        allowed = set(filter(None, map(parse_address, [*seal.list_hosts(), *seal.list_metadata_hosts()])))
-        sandbox = Sandbox(stack, directory, allowed, list_needed_paths(seal, extra_config), seal.get_proxy)
+        hosts = [*seal.list_hosts(), *seal.list_metadata_hosts()]
+        if seal.type != "shamir":
+            hosts += self.request.allowed_hosts
+        paths = [*self.request.read_only_paths, *list_needed_paths(seal, extra_config)]
+        sandbox = Sandbox(stack, directory, set(filter(None, map(parse_address, hosts))), paths, seal.get_proxy)
         sandbox.discard_audit_logs(_list_audit_devices(self.source, extra_config))
         return sandbox
 

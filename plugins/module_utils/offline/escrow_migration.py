@@ -24,10 +24,10 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..backup.download import take_snapshot
+from ..backup.upload import restore
 from ..base.errors import CustodesError, EscrowError, VaultError, VaultUnreachableError
 from ..base.files import explain, new_file
 from ..base.paths import discard_tree, make_directory
-from ..recovery.restore.upload import restore
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest
 from ..vault import operator
@@ -79,14 +79,29 @@ class EscrowNode(EphemeralNode):
     ) -> None:
         super().__init__(directory, timeout, sandbox.create_socket if sandbox else socket.socket)
         self._binary, self._extra_config, self._sandbox = binary, extra_config, sandbox
-        # These are the same directory, as the node and as this process see it.
-        self._home = sandbox.home if sandbox else str(directory)
-        self._files = Path(f"{sandbox.root}{sandbox.home}") if sandbox else directory
-        self._environ = {**environ, "HOME": self._home, **({"TMPDIR": self._home} if sandbox else {})}
-        self.address = f"https://{LOOPBACK}:{self._port}"
-        make_directory(self._files / "data")
-        certificate, key = loopback_certificate(datetime.now(timezone.utc))
-        self._certificate, self._key = self._write("ca.pem", certificate), self._write("key.pem", key)
+        self.address = f"{'http' if sandbox else 'https'}://{LOOPBACK}:{self._port}"
+        # Proxies set in the environment must not be used for loopback.
+        self._connection = Connection(self.address, proxies={}, retries=0, connect=self._open_socket)
+        if sandbox:
+            self._data, self._environ = sandbox.home, {**environ, "HOME": sandbox.home, "TMPDIR": sandbox.home}
+            self._listener: dict[str, Any] = {"tls_disable": True}
+        else:
+            self._data, self._environ = str(directory / "data"), {**environ, "HOME": str(directory)}
+            make_directory(self._data)
+            self._listener = self._set_up_tls()
+
+    def _set_up_tls(self) -> dict[str, Any]:
+        """Write a certificate for both ends, and return the options of the listener."""
+        certificate_text, key_text = loopback_certificate(datetime.now(timezone.utc))
+        certificate, key = self._write("ca.pem", certificate_text), self._write("key.pem", key_text)
+        self._connection = replace(self._connection, ca_cert=certificate, client_cert=(certificate, key))
+        return {
+            "tls_cert_file": certificate,
+            "tls_key_file": key,
+            # Otherwise, any local user could initialize the node, and use its root token to write our files.
+            "tls_require_and_verify_client_cert": True,
+            "tls_client_ca_file": certificate,
+        }
 
     def __enter__(self) -> EscrowNode:
         return self
@@ -100,22 +115,12 @@ class EscrowNode(EphemeralNode):
 
     def client(self, token: Optional[str] = None) -> VaultClient:
         """Return a client for this node."""
-        # Proxies set in the environment must not be used for loopback.
-        pair = (self._certificate, self._key)
-        connection = Connection(self.address, self._certificate, client_cert=pair, proxies={}, retries=0)
-        return VaultClient(replace(connection, connect=self._open_socket), token)
+        return VaultClient(self._connection, token)
 
     def start(self, seal: Stanza) -> None:
         """Start Vault with this seal stanza (none if empty) and wait for its API. Raise EscrowError if it fails."""
-        listener = {
-            "tls_cert_file": f"{self._home}/ca.pem",
-            "tls_key_file": f"{self._home}/key.pem",
-            # Otherwise, any local user could initialize the node, and use its root token to write our files.
-            "tls_require_and_verify_client_cert": True,
-            "tls_client_ca_file": f"{self._home}/ca.pem",
-            "http_read_timeout": f"{self.timeout:.0f}s",
-        }
-        configs = {"vault.json": self._build_config("escrow", f"{self._home}/data", listener, seal)}
+        listener = {**self._listener, "http_read_timeout": f"{self.timeout:.0f}s"}
+        configs = {"vault.json": self._build_config("escrow", self._data, listener, seal)}
         if self._extra_config:
             configs["extra.hcl"] = self._extra_config.encode()
         parent = os.getpid()
@@ -157,9 +162,9 @@ class EscrowNode(EphemeralNode):
         return EscrowError(f"The ephemeral Vault node {problem}. Its log ends with: {self.log_tail()}")
 
     def _write(self, name: str, content: bytes) -> str:
-        with new_file(self._files / name, sync=False) as file:
+        with new_file(self.directory / name, sync=False) as file:
             file.write(content)
-        return str(self._files / name)
+        return str(self.directory / name)
 
 
 @dataclass

@@ -29,7 +29,7 @@ from ..base.errors import ContentError, CustodesError, RestoredNodeError, VaultA
 from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
 from ..snapshot.archive import SnapshotInfo
-from ..snapshot.manifest import known_dependencies, known_product
+from ..snapshot.manifest import Manifest, known_dependencies, known_product
 from ..snapshot.passport import Passport
 from ..stores.base import Store
 from ..vault import auth, operator
@@ -201,9 +201,7 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
     if info is None:
         raise RestoredNodeError(f"{snapshot.path} was not verified.")
     seal_type = _check_seal(info, options, snapshot.copy.entry.name)
-    binary = options.vault_binary or ("bao" if known_product(manifest) == OPENBAO else "vault")
-    if not (options.vault_binary or manifest or shutil.which(binary)) and shutil.which("bao"):
-        binary = "bao"
+    binary = choose_binary(options, manifest)
     if not (path := shutil.which(binary)):
         raise RestoredNodeError(f"Cannot find {binary}. Nothing was started. Install it, or set vault_binary.")
     check_resources(directory, info.state_size)
@@ -239,6 +237,14 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
             with suppress(VaultError):
                 node.client.request("DELETE", f"sys/quotas/rate-limit/{quota}")
         yield Restored(node.client, snapshot, seconds)
+
+
+def choose_binary(options: NodeOptions, manifest: Manifest) -> str:
+    """Return the path or the name of the server's program for a snapshot."""
+    if options.vault_binary:
+        return options.vault_binary
+    has_only_openbao = not shutil.which("vault") and shutil.which("bao")
+    return "bao" if known_product(manifest) == OPENBAO or (has_only_openbao and not manifest) else "vault"
 
 
 def _check_seal(info: SnapshotInfo, options: NodeOptions, name: str) -> str:

@@ -40,7 +40,10 @@ NODE_SPEC: dict[str, dict[str, Any]] = {
 
 @dataclass(frozen=True)
 class NodeOptions:
-    """The options of NODE_SPEC. `restore_timeout` is the limit for each step in seconds."""
+    """The options of NODE_SPEC. `restore_timeout` is the limit for each step in seconds.
+
+    `environment` is that of the server whose seal the node uses, or None for the environment of this process.
+    """
 
     key_shares: Sequence[str] = field(default=(), repr=False)
     seal_options: Mapping[str, Any] = field(default_factory=dict, repr=False)
@@ -56,6 +59,7 @@ class NodeOptions:
     work_directory: str = ""
     restore_timeout: float = 600.0
     namespace: str = ""
+    environment: Mapping[str, str] | None = field(default=None, repr=False)
 
     @classmethod
     def from_options(cls, options: Mapping[str, Any]) -> NodeOptions:
@@ -79,7 +83,8 @@ class NodeOptions:
     def get_seal(self, passport: Passport, environ: Mapping[str, str]) -> Seal:
         """Return the seal of a node for the snapshot with this passport."""
         stanza = {**self.seal_options, **clean_secrets(self.seal_credentials)}
-        return Seal.resolve(passport["seal_type"], stanza, select_sdk_variables(environ), passport["key_id"])
+        environment = select_sdk_variables(environ) if self.environment is None else self.environment
+        return Seal.resolve(passport["seal_type"], stanza, environment, passport["key_id"])
 
     def list_allowed(self, seal: Seal) -> set[Address]:
         """Return the addresses that the node may reach: `allowed_hosts`, and the services of its seal."""

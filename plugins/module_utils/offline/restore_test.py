@@ -15,6 +15,7 @@ from typing import Any, Optional, TypedDict, cast
 
 from ..backup.catalog import isolate_store, iter_valid_copies, sort_newest_first
 from ..backup.fetch import FetchResult
+from ..backup.history import EMPTY, read_history
 from ..backup.inventory import get_likely_time, take_inventory
 from ..backup.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..base import textfile
@@ -40,6 +41,7 @@ from ..stores.base import Store, get_restore_test_name
 from ..stores.options import parse_stores
 from ..vault.secrets import check_secret
 from . import secrets_compare, secrets_objects
+from .local_server import LocalServer
 from .node import Restored, download, restored_node
 from .node_options import NODE_SPEC, NodeOptions
 from .workspace import workspace
@@ -66,7 +68,10 @@ class Report(TypedDict, total=False):
 
 @dataclass(frozen=True)
 class Settings:
-    """The configuration of the restore test. `max_key_loss_percent` is the largest loss of secrets in one mount."""
+    """The configuration of the restore test. `max_key_loss_percent` is the largest loss of secrets in one mount.
+
+    `server` is set on a Vault node.
+    """
 
     stores: Sequence[Store]
     node: NodeOptions
@@ -74,6 +79,11 @@ class Settings:
     max_key_loss_percent: float
     state_file: Path
     metrics_file: Optional[str]
+    server: Optional[LocalServer] = None
+
+    def get_node(self) -> NodeOptions:
+        """Return the options of the restored node. Raises CustodesError."""
+        return self.server.complete(self.node) if self.server else self.node
 
     @classmethod
     def from_config(cls, config: Mapping[str, Any]) -> Settings:
@@ -85,6 +95,7 @@ class Settings:
             "max_key_loss_percent": (float, 50),
             "state_directory": (str, "/var/lib/custodes/restore-test"),
             "metrics_file": (str, None),
+            "server": (dict, None),
         }
         values = read(config, "", spec)
         node_spec = {name: (_TYPES.get(option["type"], str), None) for name, option in NODE_SPEC.items()}
@@ -104,6 +115,7 @@ class Settings:
             values["max_key_loss_percent"],
             Path(values["state_directory"], "state.json"),
             values["metrics_file"],
+            LocalServer.from_config(values["server"]) if values["server"] else None,
         )
 
 
@@ -121,6 +133,24 @@ def clean(settings: Settings) -> None:
     """Remove what a killed run has left, unless a node is running. Raises FileError."""
     with suppress(BusyError), workspace(settings.node.directory, is_scheduled=True):
         pass
+
+
+def skip_unless_due(settings: Settings) -> str:
+    """Return why this node leaves the test to another node, or "". Raises CustodesError.
+
+    The metrics of such a node show the last test of any node, so that an alert fires if no node runs the test.
+    """
+    if settings.server is None:
+        return ""
+    history = EMPTY
+    # The test itself reports a store that does not work.
+    with suppress(FileError):
+        history = read_history(settings.stores[0])
+    is_proven = settings.server.is_proven(history, time.time())
+    reason = f"{history['proven']} has recently passed" if is_proven else settings.server.find_obstacle()
+    if reason and settings.metrics_file:
+        textfile.write(settings.metrics_file, _render([_describe_last_pass(history["tested_at"])]))
+    return reason
 
 
 def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = False) -> Report:
@@ -143,7 +173,7 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
         with workspace(settings.node.directory, is_scheduled=True) as directory:
             name = report["snapshot"] = _find_newest(settings.stores)
             snapshot = download(settings.stores, name, directory)
-            with restored_node(settings.node, snapshot, environ) as node:
+            with restored_node(settings.get_node(), snapshot, environ) as node:
                 _check_content(node, settings.canaries, report["warnings"])
                 counts = _count_secrets(secrets_objects.Cluster(node.client), report["warnings"])
         _check_losses({} if accept_loss else previous["secrets"], counts, settings.max_key_loss_percent)
@@ -245,12 +275,16 @@ def render_metrics(report: Report) -> str:
     """Return the content of the metrics file."""
     results = [({"result": name}, name == report["result"]) for name in RESULTS]
     families: list[textfile.Family] = [
-        (
-            "last_restored_timestamp_seconds",
-            "Time of the last restore test that passed, or 0.",
-            [({}, report["last_passed"])],
-        ),
+        _describe_last_pass(report["last_passed"]),
         ("restore_duration_seconds", "Duration of the last restore test.", [({}, report["seconds"])]),
         ("restore_result", "1 if the result label matches the last restore test, otherwise 0.", results),
     ]
+    return _render(families)
+
+
+def _describe_last_pass(passed_at: int) -> textfile.Family:
+    return "last_restored_timestamp_seconds", "Time of the last restore test that passed, or 0.", [({}, passed_at)]
+
+
+def _render(families: list[textfile.Family]) -> str:
     return textfile.render_gauges("vault_snapshot_", families)

@@ -34,13 +34,14 @@ SYSTEM_PATHS = (
     "/etc/pki/tls/certs",
     "/etc/pki/ca-trust",
 )
+NO_BUBBLEWRAP = "the package bubblewrap is not installed"
 _MAX_SINKS = 32
 
 
 def find_obstacle() -> str:
     """Return why this user cannot have a sandbox on this host, or ""."""
     if not shutil.which("bwrap"):
-        return "the package bubblewrap is not installed"
+        return NO_BUBBLEWRAP
     try:
         with ExitStack() as stack:
             command = [
@@ -81,7 +82,6 @@ class Sandbox:
 
     Attributes:
         home: the directory for the server's data, as the server sees it.
-        root: the server's root directory, as the host sees it.
 
     Raises:
         RestoredNodeError: namespaces are not available.
@@ -104,7 +104,7 @@ class Sandbox:
         self.create_socket = self._network.create_socket
         for address in allowed:
             self._network.allow(address, get_proxy(address[0]))
-        root = self.root = directory / "root"
+        root = directory / "root"
         for path in (self.home, "/dev/shm"):  # noqa: S108 - inside the sandbox
             make_directory(f"{root}{path}")
         self._discard_unix("/dev/log", socket.SOCK_DGRAM)

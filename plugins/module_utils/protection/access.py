@@ -9,12 +9,13 @@ import json
 import re
 import time
 from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import ProtectionError, VaultApiError, VaultPermissionError
 from ..base.times import parse_time
 from ..offline.node import CLIENT_ADDRESS
-from ..vault import approle, voters
+from ..vault import approle, auth, voters
 from ..vault.client import VaultClient
 from ..vault.listing import list_keys
 from ..vault.operator import find_missing_permissions
@@ -29,17 +30,30 @@ _CANARY_PATH, _CANARY_DATA = CANARY.replace("/", "/data/", 1), {"value": "ok"}
 _UPGRADE_SECONDS = 30
 
 ADMINISTRATOR: Rules = {
-    **dict.fromkeys(("sys/mounts", "sys/auth", "sys/storage/raft/configuration"), "read"),
+    **dict.fromkeys(("sys/mounts", "sys/auth"), "read"),
     f"sys/mounts/{KV_MOUNT}": "update",
     f"sys/mounts/{KV_MOUNT}/tune": "update",
     f"sys/auth/{AUTH_MOUNT}": "update sudo",
     f"sys/auth/{AUTH_MOUNT}/tune": "update sudo",
-    _CANARY_PATH: "create read update",
     **{f"sys/policies/acl/{get_policy_name(role)}": "create read update" for role in ROLES},
     **{role_path(role): "create read update" for role in ROLES},
     **{f"{role_path(role)}/role-id": "read" for role in ROLES},
     **{f"{role_path(role)}/secret-id{end}": "update" for role in ROLES for end in ("", "/lookup")},
 }
+_WRITE_CANARY: Rules = {_CANARY_PATH: "create read update"}
+_SETUP = "setup"
+"""A login that exists only while it writes the canary, for an administrator who may not do that."""
+_MANAGE_SETUP: Rules = {
+    **dict.fromkeys((f"sys/policies/acl/{get_policy_name(_SETUP)}", role_path(_SETUP)), "create update delete"),
+    f"{role_path(_SETUP)}/role-id": "read",
+    f"{role_path(_SETUP)}/secret-id": "update",
+}
+_ASSESS: Rules = {
+    **dict.fromkeys(("sys/storage/raft/snapshot", "sys/storage/raft/autopilot/state"), "read"),
+    "sys/audit": "read sudo",
+    f"{role_path(RECOVERY)}/secret-id/": "list",
+}
+_ONE_USE = {"num_uses": 1, "ttl": "5m"}
 
 _SHARED: Rules = {_CANARY_PATH: "read", "sys/mounts": "read", "sys/auth": "read", "auth/token/revoke-self": "update"}
 _VERIFY: Rules = {
@@ -75,9 +89,15 @@ class Change(NamedTuple):
     body: Mapping[str, Any]
 
 
+WRITE_CANARY = Change(f"Write the canary {CANARY}", _CANARY_PATH, {"data": _CANARY_DATA})
+
+
 def check_permissions(client: VaultClient) -> None:
     """Raise ProtectionError with the policy that the token lacks, or VaultError."""
-    if missing := find_missing_permissions(client, ADMINISTRATOR):
+    missing = dict(find_missing_permissions(client, ADMINISTRATOR))
+    if find_missing_permissions(client, _WRITE_CANARY) and find_missing_permissions(client, _MANAGE_SETUP):
+        missing.update(_WRITE_CANARY)
+    if missing:
         rules = " ".join(format_rules(missing).splitlines())
         raise ProtectionError(f"The token lacks permissions. Use an administrator's token, or grant these: {rules}")
 
@@ -102,7 +122,7 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
     """
     mounts = dict(approle.read_data(client, "sys/mounts") or {})
     mounts.update({f"auth/{path}": one for path, one in (approle.read_data(client, "sys/auth") or {}).items()})
-    kv, auth = mounts.get(f"{KV_MOUNT}/"), mounts.get(f"auth/{AUTH_MOUNT}/")
+    kv, method = mounts.get(f"{KV_MOUNT}/"), mounts.get(f"auth/{AUTH_MOUNT}/")
     kinds = {path: _get_kind(mount) for path, mount in mounts.items()}
     kinds.update({f"{KV_MOUNT}/": "kv2", f"auth/{AUTH_MOUNT}/": "approle"})
     failover = {} if follows is None else _FAIL_OVER_TO_FOLLOWERS if follows else _FAIL_OVER_TO_STOPPED
@@ -111,7 +131,10 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
         RECOVERY: format_rules({**_SHARED, **_VERIFY, **failover, **_for_mounts(kinds, _REVIEW)}),
         RESTORE_TEST: format_rules({**_SHARED, "sys/quotas/rate-limit/*": "delete", **_for_mounts(kinds, _COUNT)}),
     }
-    steps = [*_plan_canary(client, kv), *_plan_policies(client, policies), *_plan_roles(client, auth)]
+    steps = [*_plan_mount(client, kv), *_plan_policies(client, policies), *_plan_roles(client, method)]
+    # The canary comes last, because its login may need the auth method.
+    if kv is None or (_get_kind(kv) == "kv2" and read_canary(client) is None):
+        steps.append(WRITE_CANARY)
     if foreign := [step for step in steps if isinstance(step, str)]:
         raise ProtectionError(
             f"Vault has objects that protect_vault did not create, and that differ from its own: {', '.join(foreign)}. "
@@ -143,20 +166,25 @@ def _list(client: VaultClient, path: str) -> Optional[set[str]]:
         return None
 
 
-def _plan_canary(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iterator[Change | str]:
+def read_canary(client: VaultClient) -> Optional[Mapping[str, Any]]:
+    """Return its data, or None if it is missing. The data is empty if the token cannot read it."""
+    try:
+        return (approle.read_data(client, _CANARY_PATH) or {}).get("data") or None
+    except VaultPermissionError:
+        return {}
+
+
+def _plan_mount(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iterator[Change | str]:
     """Yield the changes, and the name of each foreign object."""
     path, name = f"sys/mounts/{KV_MOUNT}", f"the mount {KV_MOUNT}/"
-    is_kv2 = mount is not None and _get_kind(mount) == "kv2"
-    canary = (approle.read_data(client, _CANARY_PATH) or {}).get("data") if is_kv2 else None
     if mount is None:
         yield Change(f"Create {name}", path, {"type": "kv", "options": {"version": "2"}, "description": MARK})
-    elif not is_kv2:
+    elif _get_kind(mount) != "kv2":
         yield name
     elif mount.get("description") != MARK:
-        is_same = canary in (None, _CANARY_DATA) and _list(client, f"{KV_MOUNT}/metadata") in (set(), {"canary"})
+        has_only_canary = _list(client, f"{KV_MOUNT}/metadata") in (set(), {"canary"})
+        is_same = has_only_canary and read_canary(client) in (None, _CANARY_DATA)
         yield Change(f"Adopt {name}", f"{path}/tune", {"description": MARK}) if is_same else name
-    if not canary:
-        yield Change(f"Write the canary {CANARY}", _CANARY_PATH, {"data": _CANARY_DATA})
 
 
 def _plan_policies(client: VaultClient, policies: Mapping[str, str]) -> Iterator[Change | str]:
@@ -199,6 +227,28 @@ def _plan_roles(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iter
 
 def apply(client: VaultClient, change: Change) -> None:
     """Send the request of a change. Raises VaultError."""
+    if change is WRITE_CANARY and find_missing_permissions(client, _WRITE_CANARY):
+        with _log_in_for_setup(client) as writer:
+            _send(writer, change)
+    else:
+        _send(client, change)
+
+
+@contextmanager
+def _log_in_for_setup(client: VaultClient) -> Iterator[VaultClient]:
+    policy_name = get_policy_name(_SETUP)
+    policy = format_rules({**_WRITE_CANARY, "auth/token/revoke-self": "update"})
+    try:
+        client.request("POST", f"sys/policies/acl/{policy_name}", json={"policy": f"# {MARK}\n{policy}"})
+        client.request("POST", role_path(_SETUP), json=approle.snapshot_role(policy_name, [], 0))
+        with auth.session(client.connection, issue_login(client, _SETUP, is_for_one_use=True)) as writer:
+            yield writer
+    finally:
+        for path in (role_path(_SETUP), f"sys/policies/acl/{policy_name}"):
+            client.request("DELETE", path)
+
+
+def _send(client: VaultClient, change: Change) -> None:
     deadline = time.monotonic() + _UPGRADE_SECONDS
     while True:
         try:
@@ -220,11 +270,25 @@ def read_login_time(client: VaultClient, role: str, login: Optional[Login]) -> O
     return parse_time(metadata.get("creation_time")) if metadata else None
 
 
-def issue_login(client: VaultClient, role: str) -> Login:
+def issue_login(client: VaultClient, role: str, *, is_for_one_use: bool = False) -> Login:
     """Return the options of a new login. The other secret IDs of the role stay valid, because a kit may have them."""
-    return {
-        "auth_method": "approle",
-        "mount_point": AUTH_MOUNT,
-        "role_id": approle.role_id(client, AUTH_MOUNT, role) or "",
-        "secret_id": approle.new_secret_id(client, AUTH_MOUNT, role),
-    }
+    role_id = approle.role_id(client, AUTH_MOUNT, role) or ""
+    issued = (
+        approle.read_data(client, f"{role_path(role)}/secret-id", _ONE_USE, "secret_id") if is_for_one_use else None
+    )
+    secret_id = issued["secret_id"] if issued else approle.new_secret_id(client, AUTH_MOUNT, role)
+    return {"auth_method": "approle", "mount_point": AUTH_MOUNT, "role_id": role_id, "secret_id": secret_id}
+
+
+def borrow_backup_login(client: VaultClient) -> Optional[Login]:
+    """Return a login with the backup's policy for one use, or None if that login cannot work from here."""
+    with suppress(VaultApiError, VaultPermissionError):
+        role = approle.read_data(client, role_path(SNAPSHOT))
+        if role is not None and not role.get("secret_id_bound_cidrs"):
+            return issue_login(client, SNAPSHOT, is_for_one_use=True)
+    return None
+
+
+def choose_assessment_login(client: VaultClient) -> Optional[Login]:
+    """Return the backup's login if the administrator cannot read all that the assessment needs. Raises VaultError."""
+    return borrow_backup_login(client) if find_missing_permissions(client, _ASSESS) else None

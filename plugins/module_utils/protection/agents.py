@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from ..base.errors import ProtectionError
+from ..node.agent_jobs import SECRET_ID
 from ..stores.options import parse_stores
-from . import storage
+from . import agent_settings, restore_test_settings, storage
 from .access import Login
 from .host import ADDED_STORES, list_credentials
 from .kit_content import read_certificates
@@ -24,13 +26,14 @@ CA_FILE = "/etc/custodes/vault-ca.pem"
 KEPT = ("heartbeat", "only_on_leader", "max_key_loss_percent", "seal_key_id", "recovery_role", "state_directory")
 """Options of an installed agent that stay. Each has a variable of the same name."""
 _OWN_ACCESS = ("admin", "policy", "approle", "approle_mount")
-SNAPSHOT_VARIABLES = (*KEPT, *_OWN_ACCESS, "vault", "destinations", "credentials", "metrics_directory", "verify")
 VARIABLES = (
-    *("vault_api_addr", "vault_product", "ansible_host"),
-    *(f"vault_snapshot_{name}" for name in SNAPSHOT_VARIABLES),
-    *(f"vault_restore_test_{name}" for name in ("stores", "node", "canaries", "credentials")),
+    *agent_settings.VARIABLES,
+    *restore_test_settings.DEFAULTS,
+    *("ansible_host", "vault_snapshot_requirements", "vault_snapshot_wheels"),
 )
 """The variables of a host that protect_vault reads."""
+_INHERITED = (*KEPT, "destinations", "metrics_file")
+_HEARTBEAT = "heartbeat-url"
 
 
 def _get_own(host: Host, role: str) -> Options:
@@ -78,50 +81,134 @@ def convert_store(store: Options, installed: Options, files: dict[str, str], sec
     return {**kept, **options}
 
 
-def plan_agent(host: Host, connection: Options, admin: Options, stores: Sequence[Options], *, is_node: bool) -> Options:
-    """Return ``variables`` for the role vault_snapshot, and the ``files`` that they refer to.
+def inherit(host: Host, others: Sequence[Host]) -> Host:
+    """Give a host without an agent the stores and the heartbeat of another host's agent, but not its login."""
+    models = [other.facts for other in others if other.facts["configs"]["snapshot"]]
+    if host.facts["configs"]["snapshot"] or not models:
+        return host
+    model = models[0]
+    config = {name: value for name, value in model["configs"]["snapshot"].items() if name in _INHERITED}
+    shared = {name: secret for name, secret in model["credentials"].items() if name != SECRET_ID}
+    facts = host.facts.copy()
+    facts["configs"] = {**facts["configs"], "snapshot": config}
+    facts["credentials"] = {**shared, **facts["credentials"]}
+    facts["added_stores"] = model["added_stores"]
+    return replace(host, facts=facts)
+
+
+def get_heartbeat(host: Host) -> Options:
+    """Return the heartbeat that the user has set, or else that of the installed agent."""
+    installed = host.facts["configs"]["snapshot"].get("heartbeat")
+    return dict(host.variables.get("vault_snapshot_heartbeat", installed) or {})
+
+
+def _list_kept(host: Host) -> Options:
+    """Return the variables that keep the settings of an installed agent, without their prefix."""
+    config = host.facts["configs"]["snapshot"]
+    values = {name: config[name] for name in KEPT if config.get(name) not in (None, "")}
+    if config:
+        values["metrics_directory"] = str(config.get("metrics_file") or "").rpartition("/")[0]
+    return values
+
+
+def _has_login(vault: Options) -> bool:
+    return "role_id" in vault or vault.get("auth_method", "approle") != "approle"
+
+
+def _add_credentials(values: Options, own: Options, secrets: Mapping[str, str]) -> Options:
+    """Return the variables with their prefix, and with the credentials that they refer to."""
+    referring = [values.get(name) for name in ("vault", "destinations", "heartbeat")]
+    used = {*list_credentials(referring), *own.get("credentials", ())}
+    credentials = {name: secrets[name] for name in sorted(used) if name in secrets}
+    return {agent_settings.PREFIX + name: value for name, value in {**values, "credentials": credentials}.items()}
+
+
+def keep_protection(host: Host) -> Options:
+    """Return the variables of a run of the role vault_snapshot. What protect_vault has set stays, unless one is set."""
+    config = host.facts["configs"]["snapshot"]
+    installed = config.get("vault") or {}
+    added = [store for store in list_installed(host) if storage.get_label(store) in host.facts["added_stores"]]
+    if not added and installed.get("mount_point") != AUTH_MOUNT:
+        return dict(host.variables)
+    own, own_stores = _get_own(host, agent_settings.PREFIX), list_own_stores(host)
+    vault = own.get("vault") or installed
+    if not (_has_login(vault) or own.get("admin")):
+        vault = {**installed, **vault}
+    destinations = [*own_stores, *(store for store in added if not storage.find_same(store, own_stores))]
+    values = {**_list_kept(host), **own, "vault": vault, "destinations": destinations}
+    return {"vault_rpo": config.get("rpo"), **host.variables, **_add_credentials(values, own, _get_credentials(host))}
+
+
+def plan_agent(
+    host: Host,
+    connection: Options,
+    admin: Options,
+    stores: Sequence[Options],
+    *,
+    is_node: bool,
+    heartbeat_url: str = "",
+) -> Options:
+    """Return ``variables`` of the role vault_snapshot, and the ``files`` that they refer to.
 
     Args:
         connection: the options with which the controller reaches this host's node.
         admin: the options with which the controller logs in.
+        heartbeat_url: the user's answer, or "".
     """
-    own, config = _get_own(host, "vault_snapshot_"), host.facts["configs"]["snapshot"]
-    values: Options = {"only_on_leader": is_node}
-    values.update({name: config[name] for name in KEPT if config.get(name) not in (None, "")})
-    if config:
-        values["metrics_directory"] = str(config.get("metrics_file") or "").rpartition("/")[0]
+    own, secrets = _get_own(host, agent_settings.PREFIX), _get_credentials(host)
     files: dict[str, str] = {}
-    installed = config.get("vault") or {}
+    values: Options = {"only_on_leader": is_node, **_list_kept(host)}
+    if heartbeat_url:
+        values["heartbeat"], secrets[_HEARTBEAT] = {"url_credential": _HEARTBEAT}, heartbeat_url
+    vault, access = _plan_login(host, connection, admin, files)
+    destinations = _plan_destinations(host, stores, files, secrets)
+    values.update({**access, **own, "vault": vault, "destinations": destinations, "verify": True})
+    return {"variables": _add_credentials(values, own, secrets), "files": files}
+
+
+def _plan_login(host: Host, connection: Options, admin: Options, files: dict[str, str]) -> tuple[Options, Options]:
+    """Return the agent's connection and login, and the variables that create that login. Add the CA to `files`."""
+    own, installed = _get_own(host, agent_settings.PREFIX), host.facts["configs"]["snapshot"].get("vault") or {}
     vault = own.get("vault") or installed
     if not vault or ("vault" not in own and vault.get("mount_point") == AUTH_MOUNT):
-        vault = dict(connection)
-        if vault.get("ca_cert"):
-            files[CA_FILE], vault["ca_cert"] = read_certificates(Path(vault["ca_cert"])).decode(), CA_FILE
-    has_login = "role_id" in vault or vault.get("auth_method", "approle") != "approle"
+        vault = convert_connection(connection, files)
     if own.keys() & set(_OWN_ACCESS):
         # The role manages a policy and an AppRole with the user's names or with its default names.
-        values["admin"] = admin
-        if "vault" not in own and vault.get("secret_id_credential") == "vault-secret-id":
+        if "vault" not in own and vault.get("secret_id_credential") == SECRET_ID:
             vault = {name: value for name, value in vault.items() if name not in ("role_id", "secret_id_credential")}
-    elif not has_login and installed.get("role_id") and installed.get("mount_point") != AUTH_MOUNT:
-        vault = {**installed, **vault}
-    elif not has_login:
-        values.update(admin=admin, policy=get_policy_name(SNAPSHOT), approle=SNAPSHOT, approle_mount=AUTH_MOUNT)
-        values["recovery_role"] = get_role_path(RECOVERY)
-    destinations, added, secrets = list_own_stores(host), [], _get_credentials(host)
+        return vault, {"admin": admin}
+    if _has_login(vault):
+        return vault, {}
+    if installed.get("role_id") and installed.get("mount_point") != AUTH_MOUNT:
+        return {**installed, **vault}, {}
+    names = {"policy": get_policy_name(SNAPSHOT), "approle": SNAPSHOT, "approle_mount": AUTH_MOUNT}
+    return vault, {"admin": admin, **names, "recovery_role": get_role_path(RECOVERY)}
+
+
+def convert_connection(connection: Options, files: dict[str, str]) -> Options:
+    """Return a connection of the controller as a host uses it. Add its CA to the files of that host."""
+    if not connection.get("ca_cert"):
+        return dict(connection)
+    files[CA_FILE] = read_certificates(Path(connection["ca_cert"])).decode()
+    return {**connection, "ca_cert": CA_FILE}
+
+
+def _plan_destinations(
+    host: Host, stores: Sequence[Options], files: dict[str, str], secrets: dict[str, str]
+) -> list[Options]:
+    """Return the user's own destinations and the stores. Add their files and their secrets to those of the host."""
+    destinations, added = list_own_stores(host), []
+    may_update = "vault_snapshot_destinations" not in host.variables
     for store in stores:
-        if (same := storage.find_same(store, destinations)) is None:
+        same = storage.find_same(store, destinations)
+        if same is None:
+            installed = storage.find_same(store, list_installed(host)) or {}
+            destinations.append(convert_store(store, installed, files, secrets))
             added.append(storage.get_label(store))
-            destinations.append(
-                convert_store(store, storage.find_same(store, list_installed(host)) or {}, files, secrets)
-            )
-        elif "destinations" not in own and storage.merge(resolve(host, same), store) != resolve(host, same):
+        elif may_update and storage.merge(resolve(host, same), store) != resolve(host, same):
             destinations[destinations.index(same)] = convert_store(store, same, files, secrets)
     files[ADDED_STORES] = json.dumps({"format": 1, "stores": added}) + "\n"
-    values.update({**own, "vault": vault, "destinations": destinations, "verify": True})
-    used = {*list_credentials([vault, destinations, values.get("heartbeat")]), *own.get("credentials", ())}
-    values["credentials"] = {name: secrets[name] for name in sorted(used) if name in secrets}
-    return {"variables": {f"vault_snapshot_{name}": value for name, value in values.items()}, "files": files}
+    return destinations
 
 
 def check_extra_variables(planned: Mapping[str, Any], extra: Mapping[str, Any]) -> None:
@@ -135,7 +222,8 @@ def check_extra_variables(planned: Mapping[str, Any], extra: Mapping[str, Any]) 
 
 def find_test_node(host: Host) -> Options:
     """Return the options of the restored node that the user has chosen for this host."""
-    installed = host.facts["configs"]["restore-test"].get("node") or {}
+    config = host.facts["configs"]["restore-test"]
+    installed = {} if "server" in config else config.get("node") or {}
     if installed.get("restored_mount_point") == AUTH_MOUNT:
         installed = {name: value for name, value in installed.items() if not name.startswith("restored_")}
     return dict(host.variables.get("vault_restore_test_node") or installed)

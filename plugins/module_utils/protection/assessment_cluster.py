@@ -138,7 +138,7 @@ def _read_with_login(
     mounts = read(_read_mounts, "read on sys/mounts, read on sys/auth")
     lacks_mount = not isinstance(mounts, Unknown) and all(one.path != f"auth/{names.AUTH_MOUNT}/" for one in mounts)
     if needs_keys and cluster.storage in ("", "raft"):
-        cluster = replace(cluster, keys=read(lambda _survey: _read_keys(client), f"read on {SNAPSHOT_API}"))
+        cluster = replace(cluster, keys=read(lambda _survey: read_present_keys(client), f"read on {SNAPSHOT_API}"))
     return replace(
         cluster,
         voters=read(lambda survey: read_voters(survey.read, index), f"read on {AUTOPILOT}"),
@@ -148,7 +148,7 @@ def _read_with_login(
     )
 
 
-def _read_keys(client: VaultClient) -> Passport:
+def read_present_keys(client: VaultClient) -> Passport:
     """Only a snapshot shows the ID of the seal key, and a rekey that keeps the number of shares."""
     leader = VaultClient(replace(client.connection, namespace=None), client.token).for_leader()
     with leader.download(SNAPSHOT_API, _FIRST_BYTE_SECONDS) as chunks:

@@ -88,7 +88,7 @@ def _require_seal_elsewhere(estate: Estate, verdict: Verdict) -> Verdict:
     key = f"the key of the {seal or 'auto-unseal'} seal"
     if places.site and places.site == places.seal:
         why = f"No node unseals without {key}, which is in {places.site} with the cluster."
-        return Verdict(FAILS, ALL, why, estate.fixes.escrow(estate.key_id))
+        return Verdict(FAILS, ALL, why, estate.fixes.escrow())
     if verdict.verdict != SURVIVES or (places.site and places.seal):
         return verdict
     why = f"{verdict.why} But no node unseals without {key}, and it is not known whether that is outside the site."
@@ -112,8 +112,6 @@ def _restore_cluster(estate: Estate, store: Backups, snapshot: Snapshot, restore
     if restore.proven_at:
         return restore
     why = f"{restore.why} The fix proves a snapshot by restoring it."
-    if snapshot.passport["seal_type"] != "shamir":
-        why += " That needs a host in the inventory group vault_restore_test."
     return replace(restore, why=why, fix=estate.fixes.protect())
 
 
@@ -128,7 +126,7 @@ def _restore_secret(estate: Estate, _store: Backups, snapshot: Snapshot, restore
     passport = snapshot.passport
     if passport["seal_type"] not in ("shamir", *SEAL_TYPES):
         why = f"recover_vault_secrets cannot start a node with the {passport['seal_type']} seal."
-        return Verdict(FAILS, ALL, f"{why} It can use an escrow snapshot.", estate.fixes.escrow(estate.key_id))
+        return Verdict(FAILS, ALL, f"{why} It can use an escrow snapshot.", estate.fixes.escrow())
     if not passport["threshold"]:
         why = (
             "recover_vault_secrets logs in to the restored node with key shares, and the cluster has none. It works "
@@ -213,7 +211,7 @@ def lose_seal_key(estate: Estate) -> Verdict:
         why = f"Only an escrow snapshot opens without the key of the {cluster.seal} seal. It needs recovery key shares"
         return Verdict(FAILS, ALL, f"{why}, and the cluster has none.", fixes.create_recovery_keys())
     why += " No store has an escrow snapshot. If another one does, set vault_escrow_stores."
-    return Verdict(FAILS, ALL, why, fixes.escrow(estate.key_id))
+    return Verdict(FAILS, ALL, why, fixes.escrow())
 
 
 def _open_with_escrow(estate: Estate, store: Backups, escrow: Snapshot) -> Verdict:
@@ -228,7 +226,7 @@ def _open_with_escrow(estate: Estate, store: Backups, escrow: Snapshot) -> Verdi
     fit = compare_keys(escrow.manifest, today)
     if fit is Fit.CURRENT:
         return verdict
-    return replace(verdict, why=f"{verdict.why} It {fit.value}.", fix=estate.fixes.escrow(estate.key_id))
+    return replace(verdict, why=f"{verdict.why} It {fit.value}.", fix=estate.fixes.escrow())
 
 
 def _lose_key_share(estate: Estate) -> Verdict:

@@ -141,7 +141,7 @@ def _check_places(estate: Estate) -> Iterator[Finding]:
     site, key = places.site, KEY_ARN.fullmatch(estate.key_id)
     if site and site == places.seal:
         message = f"The seal key is in the cluster's region, {site}. No snapshot opens while that region is down."
-        yield Finding("seal_key_in_region", message, estate.fixes.escrow(estate.key_id))
+        yield Finding("seal_key_in_region", message, estate.fixes.escrow())
     for store in estate.stores:
         region = places.locate(store)
         if region and region == site:

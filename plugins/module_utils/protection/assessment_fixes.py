@@ -16,7 +16,7 @@ from urllib.parse import quote
 from ..backup.escrows import locate_escrow
 from ..vault.products import OPENBAO
 from .assessment_facts import Backups, Cluster, Lock, Regions
-from .assessment_places import KEY_ARN, PORTABLE_SEALS, Places
+from .assessment_places import PORTABLE_SEALS, Places
 
 COLLECTION = "custodes.security_dr"
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}
@@ -165,19 +165,20 @@ class Fixes:
         """Return the command for a cluster without recovery keys, as OpenBao's self-initialization leaves it."""
         return self.rekey("-target=recovery ")
 
-    def escrow(self, key_id: str) -> str:
-        """Return the playbooks that take a snapshot, and make an escrow snapshot of it. That needs recovery keys."""
+    def escrow(self) -> str:
+        """Return the command that makes an escrow snapshot. That needs recovery keys."""
         if not self.cluster.shares and not self.cluster.problem:
             return self.create_recovery_keys()
-        arn = KEY_ARN.fullmatch(key_id)
+        # Only a node knows all options of its seal. It cannot reach a directory on this machine.
+        if not self.store or self.store["type"] != "filesystem":
+            return self.protect()
         command = _playbooks(
             "snapshot_vault",
             "escrow_vault_snapshot",
             vault_snapshot_nodes=self.cluster.url,
             vault_snapshot_dest="./vault-snapshots/",
             vault_escrow_snapshot="./vault-snapshots/",
-            vault_escrow_stores=format_store(locate_escrow(self.store or self._new_store)),
+            vault_escrow_stores=format_store(locate_escrow(self.store)),
             **({} if self.cluster.seal == "auto" else {"vault_escrow_seal_type": str(self.cluster.seal)}),
-            **({"vault_escrow_seal": f"region={arn['region']},kms_key_id={key_id}"} if arn else {}),
         )
-        return command if arn else f"{command} -e @SEAL.yml"
+        return f"{command} -e @SEAL.yml"

@@ -40,7 +40,7 @@ def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> V
 def _judge_snapshot(estate: Estate, store: Backups, snapshot: Snapshot, any_age: bool) -> Verdict:
     cluster, fixes = estate.cluster, estate.fixes
     subject = f"A recovery chooses {snapshot.name} in {store.label}"
-    renew = fixes.escrow(estate.key_id) if snapshot.is_escrow else fixes.protect()
+    renew = fixes.escrow() if snapshot.is_escrow else fixes.protect()
     is_own = _is_from(snapshot, cluster)
     if is_own is False:
         return Verdict(FAILS, ALL, f"{subject}, which is from another cluster.", fixes.protect_elsewhere())

@@ -65,8 +65,11 @@ def describe_placeholders(assessment: Mapping[str, Any]) -> str:
     return f"Replace {', '.join(words)} with your own." if words else ""
 
 
-def format_table(assessment: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
-    """Yield each line with its verdict, or with "". A command is never wrapped, so that it can be pasted."""
+def format_table(assessment: Mapping[str, Any], *, is_brief: bool = False) -> Iterator[tuple[str, str]]:
+    """Yield each line with its verdict, or with "". A command is never wrapped, so that it can be pasted.
+
+    A brief table explains only the rows that need attention, and leaves the evidence to the page.
+    """
 
     def wrap(text: str, first: str = "    ") -> Iterator[tuple[str, str]]:
         lines = textwrap.wrap(
@@ -88,8 +91,10 @@ def format_table(assessment: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     yield f"\n{row('DISASTER', 'VERDICT', 'DATA AT RISK', 'FIX')}", ""
     for one in assessment["disasters"]:
         yield row(one["title"], one["verdict"], describe_risk(one), fixes.get(one["fix"], "")), one["verdict"]
-        yield from wrap(one["why"])
-        yield from wrap(describe_evidence(one))
+        if not is_brief or one["verdict"] != "survives" or one["fix"]:
+            yield from wrap(one["why"])
+        if not is_brief:
+            yield from wrap(describe_evidence(one))
     if assessment["findings"]:
         yield "\nFINDINGS", ""
     for one in assessment["findings"]:

@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
 
+from ..backup.history import EMPTY
 from ..base.errors import VaultConfigError
 from ..net.addresses import normalize_address
 from ..vault.client import VaultClient
@@ -19,7 +20,6 @@ from ..vault.connection import Connection
 from ..vault.health import NodeHealth, read_health
 from ..vault.sites import STAGE_DIRECTORY, get_other, must_stay_stopped
 from .assessment_facts import Staged, Standby, Unknown
-from .history import EMPTY
 
 _TIMEOUT = 3
 

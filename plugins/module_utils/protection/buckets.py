@@ -21,6 +21,7 @@ _PART = {"Body": b"check", "ContentMD5": "C6RDnumkbZ2fFMYPiPRfhw=="}
 """A bucket with a default object lock refuses a part without a checksum."""
 
 _OF_THE_CONTROLLER = ("profile", "ca_cert", "age_identity")
+_READ_ACTIONS = ("s3:ListBucket", "s3:ListBucketVersions", "s3:GetObject", "s3:GetObjectVersion", "kms:Decrypt")
 _OTHER_ACCOUNT = (
     "If the bucket is in another account, also add the S3 statements to its bucket policy, and allow the KMS actions "
     "in the key policy. Name the agent's user or role as their Principal."
@@ -173,12 +174,14 @@ def _show_policy(store: Options, default_key: str, say: Callable[[str], None]) -
     if store.get("endpoint_url"):
         return
     uses_default = store.get("server_side_encryption", "none") == "none"
-    policy = format_iam_policy({"kms_key_id": default_key, **store} if uses_default else store)
-    say(f"The agent needs this IAM policy for {get_label(store)}:\n{policy}\n{_OTHER_ACCOUNT}")
+    options = {"kms_key_id": default_key, **store} if uses_default else store
+    say(f"The agent needs this IAM policy for {get_label(store)}:\n{format_iam_policy(options)}\n{_OTHER_ACCOUNT}")
+    reading = format_iam_policy(options, only_reads=True)
+    say(f"A key for the kit (vault_kit_store_credentials) needs only this:\n{reading}")
 
 
-def format_iam_policy(store: Mapping[str, Any]) -> str:
-    """Return the IAM policy that the agent, the kit and the assessment need for a bucket on AWS."""
+def format_iam_policy(store: Mapping[str, Any], *, only_reads: bool = False) -> str:
+    """Return the IAM policy that the agent and the assessment need for a bucket on AWS, or that of a recovery."""
     region, key = str(store.get("region") or "*"), str(store.get("kms_key_id") or "")
     partition = "aws-cn" if region.startswith("cn-") else "aws-us-gov" if region.startswith("us-gov-") else "aws"
     bucket = f"arn:{partition}:s3:::{store['bucket']}"
@@ -212,4 +215,7 @@ def format_iam_policy(store: Mapping[str, Any]) -> str:
         resource = f"{keys}*" if is_alias else key if key.startswith("arn:") else keys + key
         statement = {"Effect": "Allow", "Resource": resource, "Action": ["kms:GenerateDataKey", "kms:Decrypt"]}
         statements.append({**statement, **(condition if is_alias else {})})
-    return json.dumps({"Version": "2012-10-17", "Statement": statements}, indent=2)
+    for one in statements if only_reads else ():
+        one["Action"] = [action for action in one["Action"] if action in _READ_ACTIONS]
+    lines = ",\n".join(f"  {json.dumps(one)}" for one in statements)
+    return f'{{"Version": "2012-10-17", "Statement": [\n{lines}\n]}}'

@@ -28,7 +28,11 @@ _MOUNT = "/run/credentials"
 
 
 def plan_cronjob(
-    variables: Mapping[str, Any], connection: Connection, stores: Sequence[Options], login: Login
+    variables: Mapping[str, Any],
+    connection: Connection,
+    stores: Sequence[Options],
+    login: Login,
+    heartbeat_url: str = "",
 ) -> Options:
     """Return ``variables`` for the role vault_snapshot, and the manifest of the ``secret`` that the CronJob reads.
 
@@ -54,8 +58,11 @@ def plan_cronjob(
         if options.get("ca_cert"):
             name = f"{storage.get_short_name(store)}-ca.pem"
             secrets[name], options["ca_cert"] = read_certificates(Path(options["ca_cert"])).decode(), f"{_MOUNT}/{name}"
+    if heartbeat_url:
+        secrets["heartbeat-url"] = heartbeat_url
     values = {
         "vault_snapshot_vault": vault,
+        "vault_snapshot_heartbeat": {"url_credential": "heartbeat-url"} if heartbeat_url else {},
         "vault_snapshot_recovery_role": "" if "vault_snapshot_vault" in variables else get_role_path(RECOVERY),
         "vault_snapshot_kubernetes_manifest": "vault-cronjob.yml",
         "vault_snapshot_kubernetes_namespace": pods["namespace"],

@@ -14,90 +14,166 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypedDict
 
-from ..base.errors import RecoveryError
+from ..backup.history import History, read_history
+from ..backup.objective import Deployed
+from ..base.errors import FileError, RecoveryError
 from ..base.files import read_json, read_secret
+from ..base.text_files import select_certificates
+from ..node.agent_environment import Python, describe_python
+from ..node.agent_files import SavedFile, save_files
+from ..node.agent_jobs import SECRET_ID
+from ..node.own_addresses import list_own_addresses
 from ..node.server_config import read_options
-from ..node.server_process import find_data_directory, find_server, find_unit, read_main_pid
+from ..node.server_process import find_data_directory, find_server_unit
+from ..node.server_seal import get_program, read_audit_config, read_plugin_config, read_seals
+from ..offline.sandbox import find_obstacle
 from ..stores import open_store
 from ..stores.options import parse_stores
-from ..vault.products import read_variable
-from ..vault.sites import STAGE_DIRECTORY
-from .history import History, read_history
+from ..vault.products import parse_version, read_variable
+from ..vault.sites import RECORD_FILE, STAGE_DIRECTORY
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
 
 ADDED_STORES = "/etc/custodes/protect_vault.json"
 """Lists the destinations that came from vault_store. Only those are removed when vault_store changes."""
 
-_SEAL_OPTIONS = {
-    **dict.fromkeys(("endpoint", "address", "key_name", "mount_path", "namespace", "tls_server_name"), ""),
-    **dict.fromkeys(("tenant_id", "client_id", "vault_name", "project", "key_ring", "crypto_key"), ""),
-    "region": "AWS_REGION",
-    "kms_key_id": "VAULT_AWSKMS_SEAL_KEY_ID",
-    "current_key_id": "BAO_STATIC_SEAL_CURRENT_KEY_ID",
-}
-"""The options of a seal that are not secret, and the variables that can replace them."""
+_SHARED_FILE_SYSTEMS = ("nfs", "cifs", "smb", "ceph", "fuse", "9p", "virtiofs", "lustre", "gfs", "ocfs")
 
 
 class Server(TypedDict, total=False):
-    """The running server. `seals` has the options of each seal stanza by its type."""
+    """The running server.
+
+    Attributes:
+        seals: the public options of each seal, by its type.
+        seal_ca: the certificates with which a transit seal verifies its cluster.
+        plugin_config, audit_config: parts of the server's configuration, as HCL.
+        is_in_container: whether the paths of the server mean other files on this host.
+    """
 
     service: str
     program: str
+    port: int
     data_path: str
     api_addr: str
     node_id: str
     seals: dict[str, dict[str, str]]
+    seal_ca: str
+    plugin_config: str
+    audit_config: str
+    is_in_container: bool
 
 
 class Facts(TypedDict, total=False):
-    """The result of the module vault_protection_host_info."""
+    """The result of the module vault_protection_host_info.
+
+    Attributes:
+        addresses: the IP addresses from which a connection to that same address comes.
+        python: None if it does not run.
+        sandbox_obstacle: see `sandbox.find_obstacle`.
+        timeout: the time limit of the installed snapshot service.
+        files: see `save_files`.
+        unreadable: the errors for the files of an installed agent that are damaged.
+        site_record: the content of the site record, or "".
+        shared_directories: those of `directories` that are on a network file system.
+    """
 
     problems: list[str]
     hostname: str
     machine: str
+    addresses: list[str]
+    python: Python | None
     has_program: bool
+    sandbox_obstacle: str
     server: Server
     configs: dict[str, dict[str, Any]]
     credentials: dict[str, str]
+    timeout: str
+    files: dict[str, SavedFile]
+    unreadable: list[str]
+    site_record: str
     added_stores: list[str]
     directories: dict[str, History]
+    shared_directories: list[str]
+
+
+def hide_secrets(facts: Facts) -> Facts:
+    """Return the facts for a task that shows its result."""
+    server = facts["server"].copy()
+    server.pop("plugin_config", None)
+    server.pop("audit_config", None)
+    return {**facts, "configs": {}, "credentials": {}, "files": {}, "server": server}
 
 
 def inspect_host(options: Mapping[str, Any], run: Run) -> Facts:
-    """Return the facts. They contain the credentials of the agent. Raises FileError and StoreError."""
-    python = options["python"]
+    """Return the facts. They contain the credentials of the agent."""
+    python = describe_python(options["python"], run)
+    suffix = f"-{options['name']}" if options["name"] else ""
+    facts: Facts = {
+        "problems": _list_problems(options["python"], python),
+        "hostname": socket.gethostname(),
+        "machine": f"{platform.system()} {platform.machine()}",
+        "addresses": list_own_addresses(),
+        "python": python,
+        "has_program": any(map(shutil.which, ("vault", "bao"))),
+        "sandbox_obstacle": find_obstacle(),
+        "server": _inspect_server(run, options["service"], options["port"]),
+        "configs": {"snapshot": {}, "restore-test": {}},
+        "credentials": {},
+        "timeout": Deployed.from_text(_read_text(f"/etc/systemd/system/custodes-snapshot{suffix}.service")).timeout,
+        "files": save_files() if os.geteuid() == 0 else {},
+        "site_record": _read_text(RECORD_FILE),
+        "added_stores": [],
+        "directories": {},
+        "shared_directories": [],
+        "unreadable": [],
+    }
+    try:
+        _add_installed(facts, suffix, options["directories"])
+    except FileError as error:
+        facts["unreadable"].append(str(error))
+    return facts
+
+
+def _add_installed(facts: Facts, suffix: str, wanted_directories: Sequence[str]) -> None:
+    """Add what the installed agents and their directories have. Raises FileError."""
+    facts["added_stores"] = _read(ADDED_STORES).get("stores", [])
+    home = Path("/etc/custodes")
+    named = home / f"snapshot{suffix}" if suffix else home
+    for file in (named / "snapshot.json", home / "restore-test.json"):
+        config = facts["configs"][file.stem] = _read(file)
+        # A run that has failed may have left a secret ID, but no configuration.
+        for name in (*list_credentials(config), *([SECRET_ID] if file.stem == "snapshot" else [])):
+            with suppress(FileNotFoundError, PermissionError):
+                facts["credentials"][name] = read_secret(file.with_name("credentials") / name)
+    installed = parse_stores(facts["configs"]["snapshot"].get("destinations"), "the agent's destinations")
+    paths = {*wanted_directories, *(store["path"] for store in installed if store["type"] == "filesystem")}
+    directories = [path for path in (*paths, STAGE_DIRECTORY) if os.path.isabs(path) and os.path.isdir(path)]
+    facts["directories"] = {path: read_history(open_store(path)) for path in directories}
+    facts["shared_directories"] = sorted(filter(_is_shared, paths))
+
+
+def _list_problems(path: str, python: Python | None) -> list[str]:
+    is_new_enough = python is not None and parse_version(python["version"]) >= (3, 9)
     requirements = {
         "it does not use systemd": os.path.isdir("/run/systemd/system"),
         "Ansible does not become root on it": os.geteuid() == 0,
-        f"{python} is not Python 3.9 or newer (set vault_snapshot_python)": not run(
-            [python, "-I", "-c", "import sys; sys.exit(sys.version_info < (3, 9))"]
-        )[0],
+        f"{path} is not Python 3.9 or newer (set vault_snapshot_python)": is_new_enough,
     }
-    facts: Facts = {
-        "problems": [problem for problem, is_met in requirements.items() if not is_met],
-        "hostname": socket.gethostname(),
-        "machine": f"{platform.system()} {platform.machine()}",
-        "has_program": any(map(shutil.which, ("vault", "bao"))),
-        "server": _inspect_server(run, options["service"], options["port"]),
-        "configs": {},
-        "credentials": {},
-        "added_stores": _read(ADDED_STORES).get("stores", []),
-        "directories": {},
-    }
-    home = Path("/etc/custodes")
-    named = home / f"snapshot-{options['name']}" if options["name"] else home
-    for file in (named / "snapshot.json", home / "restore-test.json"):
-        config = facts["configs"][file.stem] = _read(file)
-        for name in list_credentials(config):
-            with suppress(FileNotFoundError):
-                facts["credentials"][name] = read_secret(file.with_name("credentials") / name)
-    installed = parse_stores(facts["configs"]["snapshot"].get("destinations"), "the agent's destinations")
-    paths = [store["path"] for store in installed if store["type"] == "filesystem"]
-    for path in {*options["directories"], *paths, STAGE_DIRECTORY}:
-        if os.path.isabs(path) and os.path.isdir(path):
-            facts["directories"][path] = read_history(open_store(path))
-    return facts
+    return [problem for problem, is_met in requirements.items() if not is_met]
+
+
+def _is_shared(path: str) -> bool:
+    """Return whether a path, which may not exist yet, is on a network file system."""
+    real = Path(os.path.realpath(path))
+    mounts = [line.split()[1:3] for line in _read_text("/proc/self/mounts").splitlines()]
+    kinds = {len(point): kind for point, kind in mounts if real.is_relative_to(point)}
+    return bool(kinds) and kinds[max(kinds)].startswith(_SHARED_FILE_SYSTEMS)
+
+
+def _read_text(path: str) -> str:
+    with suppress(OSError):
+        return Path(path).read_text(encoding="utf-8", errors="replace")
+    return ""
 
 
 def list_credentials(value: Any) -> list[str]:
@@ -116,25 +192,25 @@ def _read(path: Path | str) -> dict[str, Any]:
 
 
 def _inspect_server(run: Run, service: str | None, port: int) -> Server:
-    units = {read_main_pid(run, unit): unit for unit in ([service] if service else ["vault", "openbao", "bao"])}
     try:
-        process = find_server(max(units), port)
+        process, unit = find_server_unit(run, service, port)
     except RecoveryError:
         return {}
-    settings, seals = read_options(process)
+    settings, seals, program = read_options(process)[0], read_seals(process), get_program(process)
+    certificates = [_read_text(str(seal.options.get("tls_ca_cert") or os.devnull)) for seal in seals.values()]
+    is_same_program = False
+    with suppress(OSError):
+        is_same_program = os.path.samefile(f"/proc/{process.pid}/root{program}", program)
     return {
-        "service": units.get(process.pid) or find_unit(process, run),
-        "program": os.path.realpath(f"/proc/{process.pid}/exe").removesuffix(" (deleted)"),
+        "service": unit,
+        "program": program,
+        "port": port,
         "data_path": find_data_directory(process) or "",
         "api_addr": read_variable(process.environment, "API_ADDR") or str(settings.get("api_addr") or ""),
         "node_id": read_variable(process.environment, "RAFT_NODE_ID") or str(settings.get("node_id") or ""),
-        "seals": {kind: _select_seal_options(kind, seal, process.environment) for kind, seal in seals.items()},
+        "seals": {kind: seal.public_options for kind, seal in seals.items()},
+        "seal_ca": select_certificates("".join(certificates)),
+        "plugin_config": read_plugin_config(process),
+        "audit_config": read_audit_config(process),
+        "is_in_container": not is_same_program,
     }
-
-
-def _select_seal_options(kind: str, seal: Mapping[str, Any], environment: Mapping[str, str]) -> dict[str, str]:
-    values = {
-        name: seal.get(name) or (environment.get(variable) if kind in ("awskms", "static") else None)
-        for name, variable in _SEAL_OPTIONS.items()
-    }
-    return {name: str(value) for name, value in values.items() if value and "@" not in str(value)}

@@ -23,10 +23,11 @@ from ..base.errors import FileError
 from ..base.files import explain, new_file, read_json
 from ..base.formats import check_format
 from ..base.paths import make_directory, remove_tree
-from .kit_content import COLLECTION, UPDATE, VARIABLES, Content, Request, read_collection
+from .kit_content import COLLECTION, PUBLIC_VARIABLES, UPDATE, VARIABLES, Content, Request, read_collection
 from .kit_page import format_page
 
-FORMAT = 1
+FORMAT = 2
+"""In format 1, VARIABLES has all variables, and PUBLIC_VARIABLES does not exist."""
 MARKER = "kit.json"
 """Has ``format``, ``cluster_id``, ``cluster_name``, and in ``files`` the SHA-256 of each file as it was written."""
 EDITED = "edited"
@@ -102,14 +103,14 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
     content, existing = Content(request), open_kit(path, cipher, request.cluster_id)
     recorded = existing.marker["files"] if existing else {}
     with _explaining(f"Cannot write the recovery kit {path}", "Fix that, and run this again."):
-        text = content.format_variables()
+        text = content.format_secrets()
         # Each encryption has a new salt.
         encrypted = _read(path / VARIABLES) if existing and existing.text == text else None
         texts = {**content.list_plain_files(), "README.md": format_page(content)}
         files = {
             **content.certificates,
-            VARIABLES: encrypted or cipher.encrypt(text).encode(),
             **{name: one.encode() for name, one in texts.items()},
+            VARIABLES: encrypted or cipher.encrypt(text).encode(),
         }
         identity = {"format": FORMAT, "cluster_id": request.cluster_id, "cluster_name": request.cluster_name}
         files[MARKER] = _format_marker(identity, files)
@@ -124,8 +125,12 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
                 if is_outdated:
                     _replace_collection(path, collection)
                 remove_tree(path / UPDATE)
-                for name, data in pending.items():
+                for name in pending:
                     content.warnings += _keep_edited(path, name, recorded.get(name))
+                for name, data in pending.items():
+                    if name == PUBLIC_VARIABLES and existing and VARIABLES in pending:
+                        # The two files refer to each other. Meanwhile, one complete file overrides the other.
+                        _write(path / VARIABLES, cipher.encrypt(content.format_variables()).encode())
                     _write(path / name, data)
     changes = [*pending, *(["collections"] if is_outdated else [])]
     return {"changed": bool(changes), "path": str(path), "files": sorted(changes), "notes": content.warnings}

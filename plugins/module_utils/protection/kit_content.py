@@ -27,9 +27,11 @@ from ..backup.recovery_kit import (
 from ..base.errors import ConfigError, FileError
 from ..base.files import explain, read_regular
 from ..base.redaction import find_inline_secrets
-from ..base.text_files import decode_certificates
+from ..base.text_files import decode_certificates, select_certificates
 from ..stores.options import parse_stores
+from ..vault.seal import PUBLIC_OPTIONS
 from ..vault.sites import GROUPS
+from . import kit_secrets
 
 
 class EntryPoint(NamedTuple):
@@ -60,6 +62,9 @@ SITE_ENTRY_POINTS = (
 
 COLLECTION = "ansible_collections/custodes/security_dr"
 INVENTORY, DEFAULTS, VARIABLES = "inventory.yml", "group_vars/all/defaults.yml", "group_vars/all/kit.yml"
+PUBLIC_VARIABLES = "group_vars/all/cluster.yml"
+"""Ansible reads this file before VARIABLES, which is encrypted and overrides it."""
+SEAL_CA = "seal-ca.pem"
 LOCK, RUNBOOKS = "meta/controller-requirements.lock", "docs/runbooks/disasters"
 UPDATE = ".update"
 """During an update, this directory has the previous collection. Ansible uses it until the new one is in place."""
@@ -91,12 +96,6 @@ HOST_VARIABLES = (
 )
 """The only variables of a host that reach the kit."""
 
-_SEAL_OPTIONS = {
-    *("region", "kms_key_id", "endpoint", "address", "key_name", "mount_path", "namespace", "tls_server_name"),
-    *("vault_name", "tenant_id", "client_id", "environment", "resource", "project", "key_ring", "crypto_key"),
-    *("current_key_id", "previous_key_id"),
-}
-"""The parameters of seal stanzas that name a key, but give no access to it."""
 _FORBIDDEN = re.compile(r"(vault_\w*|root_)?token|\w*key_shares|\w*seal_credentials|(unseal|recovery)_keys\w*")
 _OUTSIDE_FILES = ("kubeconfig", "cert_auth_public_key", "cert_auth_private_key")
 _COLLECTION_FILES = (
@@ -186,23 +185,31 @@ class Content:
                 "Nothing was changed. Remove it from the kit's variables."
             )
         if isinstance(value, Mapping):
-            names = [key for key in value if not name.endswith("seal_options") or key in _SEAL_OPTIONS]
+            names = [key for key in value if not name.endswith("seal_options") or key in PUBLIC_OPTIONS]
             return {key: self._convert(str(key), value[key]) for key in sorted(names) if value[key] is not None}
         if isinstance(value, (list, tuple)):
             return [self._convert(name, item) for item in value]
         if value and name.endswith("ca_cert"):
-            return self._add_certificates(VAULT_CA if name == "vault_recovery_ca_cert" else STORE_CA, str(value))
+            file = {"vault_recovery_ca_cert": VAULT_CA, "tls_ca_cert": SEAL_CA}.get(name, STORE_CA)
+            return self._add_certificates(file, str(value))
         return _shorten(str(value)) if value and name in _OUTSIDE_FILES else value
 
-    def _add_certificates(self, name: str, path: str) -> Template:
-        content = read_certificates(Path(path).expanduser())
+    def _add_certificates(self, name: str, source: str) -> Template:
+        """Add a CA file. `source` is its path, or the certificates from another machine."""
+        content = select_certificates(source).encode() or read_certificates(Path(source).expanduser())
         while self.certificates.setdefault(name, content) != content:
             name = f"other-{name}"
         return refer_to(name)
 
     def format_variables(self) -> str:
-        """Return the text of VARIABLES before its encryption."""
+        """Return a text of VARIABLES that needs no other file, as in format 1."""
         return _format_file("", self.variables)
+
+    def format_secrets(self) -> str:
+        """Return the text of VARIABLES before its encryption."""
+        secrets = kit_secrets.split(self.variables)[1]
+        lines = [f"  {name}: {format_yaml(value)}\n" for name, value in secrets.items()]
+        return "".join([f"---\n{kit_secrets.SECRETS}:{'' if lines else ' {}'}\n", *lines])
 
     def list_plain_files(self) -> dict[str, str]:
         """Return the text of each unencrypted file but the page and the certificates."""
@@ -215,6 +222,7 @@ class Content:
                 inventory += [f"    {format_yaml(name)}:", *variables]
         comment = "# To override a variable, set it in group_vars/all/local.yml, which no update changes.\n"
         return {
+            PUBLIC_VARIABLES: _format_file("# The secrets are in kit.yml.\n", kit_secrets.split(self.variables)[0]),
             DEFAULTS: _format_file(comment, self._list_defaults()),
             INVENTORY: "\n".join([*inventory, ""]),
             "ansible.cfg": ANSIBLE_CFG,
@@ -269,10 +277,10 @@ def read_certificates(path: Path) -> bytes:
         text = "".join(decode_certificates(read_regular(file, MAX_BUNDLE_BYTES)) for file in files)
     except OSError as error:
         raise FileError(f"Cannot read the CA file {path}: {explain(error)}. Nothing was changed.") from error
-    blocks = re.findall(r"(?s)-----BEGIN (?:TRUSTED )?CERTIFICATE-----.*?CERTIFICATE-----", text)
-    if not blocks:
+    certificates = select_certificates(text)
+    if not certificates:
         raise FileError(f"Cannot use the CA file {path}: it has no certificate. Nothing was changed.")
-    return "".join(f"{block}\n" for block in dict.fromkeys(blocks)).encode()
+    return certificates.encode()
 
 
 def read_collection(root: Path) -> dict[str, bytes]:

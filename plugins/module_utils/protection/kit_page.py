@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 from ..base.redaction import hide_url
 from .kit_content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content
+from .storage import has_credentials
 
 _COPY = f"collections/{COLLECTION}"
 _PAGE = """\
@@ -42,8 +43,8 @@ For an older snapshot, add `-e vault_recovery_snapshot=previous`.
 ## Commands
 
 {commands}
-The kit's login {login}. A playbook asks for a token before it writes to a running cluster.
-Single secrets also need bubblewrap and the `vault` or `bao` program on this machine, and key shares.
+The kit's login to Vault {login}. A playbook asks for a token before it writes to a running cluster.
+{store_key}Single secrets also need bubblewrap and the `vault` or `bao` program on this machine, and key shares.
 If the first node is down, add `-e vault_kit_url=https://NODE:8200` for single secrets and the lost window.
 
 {audit}
@@ -80,6 +81,7 @@ def format_page(content: Content) -> str:
         stores=", ".join(map(_name_store, content.stores)),
         sites=_describe_sites(content),
         login="only reads, and switches the sites" if request.site_b else "only reads",
+        store_key=_describe_store_key(content),
         needs="\n".join(f"- {need}" for need in _list_needs(content)),
         copy=_COPY,
         lock=LOCK,
@@ -103,6 +105,13 @@ def _describe_sites(content: Content) -> str:
         "    ansible-playbook fail-over-vault.yml -e vault_failover_lost=HOST,HOST,HOST\n\n"
         "The other playbooks ask the hosts which site is active, and act on that site.\n"
     )
+
+
+def _describe_store_key(content: Content) -> str:
+    shared = content.stores[1:] if content.variables.get("vault_kit_store_credentials") else content.stores
+    if not any(map(has_credentials, shared)):
+        return ""
+    return "The kit has the backup's key for the store, which can also write and delete snapshots.\n"
 
 
 def _name_store(store: dict[str, object]) -> str:
@@ -133,8 +142,11 @@ def _list_needs(content: Content) -> Iterator[str]:
         yield "Enough unseal key shares, as they were when the snapshot was taken."
     else:
         seal = content.variables.get("vault_secrets_node", {}).get("seal_options", {})
-        key = ", ".join(f"{name} {hide_url(str(value))}" for name, value in seal.items())
+        key = ", ".join(f"{name} {hide_url(str(value))}" for name, value in seal.items() if name != "tls_ca_cert")
         yield f"The key of the {content.request.seal} seal{f' ({key})' if key else ''}. The nodes need access to it."
+        yield "If that key is lost: nodes without a seal stanza, and the recovery key shares (vault-kms-lost.md)."
+    if content.variables.get("vault_secrets_node", {}).get("extra_config"):
+        yield "For single secrets, the seal's KMS plugin on this machine, at the same path as on the nodes."
     if any("age_recipients" in store and "age_identity" not in store for store in content.stores):
         yield "The private age key of the store."
     if content.variables.get("vault_failover_command"):

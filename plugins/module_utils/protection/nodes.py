@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 from ..base.errors import ProtectionError, VaultConfigError
 from ..net.addresses import normalize_address
 from ..vault.client import VaultClient
-from ..vault.health import NodeHealth, read_health, read_peers
+from ..vault.health import NodeHealth, read_health
 from .host import Facts
 
 
@@ -32,22 +32,37 @@ class Host:
         return "" if "{{" in address else normalize_address(address).rstrip("/")
 
 
-def find_nodes(client: VaultClient, hosts: Sequence[Host], notes: list[str]) -> dict[str, NodeHealth]:
+def read_members(client: VaultClient) -> list[dict[str, Any]]:
+    """Return the nodes that the leader has recently heard from. Raises VaultError."""
+    status = client.request("GET", "sys/ha-status")
+    return list((status.get("data") or status).get("nodes") or [])
+
+
+def find_nodes(
+    client: VaultClient,
+    hosts: Sequence[Host],
+    notes: list[str],
+    peers: Sequence[Mapping[str, Any]],
+    members: Sequence[Mapping[str, Any]],
+) -> dict[str, NodeHealth]:
     """Return the state of each host's node at an address that works, by the name of the host.
+
+    Args:
+        peers, members: the results of `read_peers` and `read_members`. Each is empty if no login may read it.
 
     Raises:
         ProtectionError: a host has no such address, is sealed, or belongs to another cluster.
         VaultError: a request failed.
     """
-    peers, cluster_id = read_peers(client), read_health(client, use_token=False).cluster_id
-    status = client.get_optional("sys/ha-status") or {}
-    members = (status.get("data") or status).get("nodes") or []
+    cluster_id = read_health(client, use_token=False).cluster_id
     advertised = [host.configured_address for host in hosts], [str(one.get("api_address")) for one in members]
     # Several nodes advertise the same address if it is that of a load balancer.
     shared = {url for urls in advertised for url in urls if urls.count(url) > 1}
     nodes: dict[str, NodeHealth] = {}
     for host in hosts:
         candidates = [url for url in _guess(host, client.connection.url, peers, members) if url and url not in shared]
+        if not peers and len(hosts) == 1:
+            candidates.append(client.connection.url)
         explicit = [host.configured_address] if host.variables.get("vault_api_addr") else []
         nodes[host.name] = _choose(client, host, explicit or list(dict.fromkeys(candidates)), cluster_id)
     if len({node.url for node in nodes.values()}) < len(nodes):

@@ -9,21 +9,19 @@ import os
 import platform
 import shutil
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Protocol
 
+from ..backup.history import History, read_history
 from ..backup.restore_tests import PASSED
-from ..base.errors import CustodesError, RestoredNodeError
+from ..base.errors import CustodesError
 from ..base.paths import make_directory
-from ..offline import restore_test
-from ..offline.network import Network
+from ..offline import restore_test, sandbox
 from ..offline.node_options import NodeOptions
 from ..offline.workspace import get_default_directory, temporary_directory
 from ..stores import open_store
 from ..stores.base import MANIFEST_SUFFIX, get_restore_test_name
 from ..vault.products import OPENBAO
-from .history import History, read_history
 from .host import Facts
 from .names import AUTH_MOUNT, CANARY
 
@@ -51,13 +49,8 @@ class Verdict(NamedTuple):
 
 def find_obstacle(product: Optional[str], node: Optional[Facts]) -> str:
     """Return what the controller lacks to run an isolated node, or "". `node` could supply the program."""
-    if not shutil.which("bwrap"):
-        return "the controller needs Linux with the package bubblewrap"
-    try:
-        with ExitStack() as stack:
-            Network(stack)
-    except RestoredNodeError:
-        return "the controller cannot create a network namespace, which needs root or unprivileged user namespaces"
+    if obstacle := sandbox.find_obstacle():
+        return f"the controller cannot have the sandbox, because {obstacle}"
     name, machine = "bao" if product == OPENBAO else "vault", f"{platform.system()} {platform.machine()}"
     if shutil.which(name) or (node and node["server"].get("program") and node["machine"] == machine):
         return ""

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 from ..base.errors import ProtectionError
@@ -15,8 +15,6 @@ from ..vault.sites import SiteRecord, get_other, must_stay_stopped
 from . import agents
 from .nodes import Host
 from .storage import Options
-
-_INHERITED = (*agents.KEPT, "destinations", "metrics_file")
 
 
 @dataclass(frozen=True, repr=False)
@@ -90,18 +88,11 @@ class SecondSite:
             },
         )
 
-    def inherit(self, host: Host) -> Host:
-        """Give a host without an agent the stores and the heartbeat of another host's agent, but not its login."""
-        models = [one for one in self.running if one.facts["configs"]["snapshot"]]
-        if host.facts["configs"]["snapshot"] or host.name not in self.hosts or not models:
-            return host
-        model = models[0].facts
-        config = {name: value for name, value in model["configs"]["snapshot"].items() if name in _INHERITED}
-        facts = host.facts.copy()
-        facts["configs"] = {**facts["configs"], "snapshot": config}
-        facts["credentials"] = {**model["credentials"], **facts["credentials"]}
-        facts["added_stores"] = model["added_stores"]
-        return replace(host, facts=facts)
+    def list_staging(self) -> list[str]:
+        """Return the hosts of a stopped standby site that should have a staged snapshot."""
+        sites = self.sites
+        known = [name for name in sites["standby_hosts"] if name in sites["records"]]
+        return [] if self.follows else [name for name in known if name not in sites["record"]["outdated"]]
 
     def plan_records(self) -> dict[str, Options]:
         """Return a site record for each running host that has none."""

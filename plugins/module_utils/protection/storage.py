@@ -52,6 +52,11 @@ def has_credentials(store: Mapping[str, Any]) -> bool:
     return any(map(store.get, CREDENTIALS))
 
 
+def drop_credentials(store: Mapping[str, Any]) -> Options:
+    """Return the options without credentials."""
+    return {name: value for name, value in store.items() if name not in CREDENTIALS}
+
+
 def merge(known: Mapping[str, Any], given: Mapping[str, Any]) -> Options:
     """Return the given options over the known ones. New credentials replace all known credentials."""
     replaced = CREDENTIALS if has_credentials(given) else ()

@@ -20,7 +20,7 @@ from pathlib import Path
 
 from ..base.errors import SnapshotMismatchError
 from ..base.files import new_file
-from ..base.untrusted import read_varint
+from ..base.untrusted import load_json, read_varint
 from .archive import META, READ_SIZE, STATE, SUMS, SnapshotInfo, SnapshotReader
 from .compression import GZIP_ERRORS, ChunkFile, unwrap
 from .keys import Keys
@@ -107,7 +107,7 @@ def _rewrite_member(
         return member.size + growth, _rewrite_state(file, file.tell() + member.size, entries)
     data = file.read(min(member.size, READ_SIZE))
     if member.name == META:
-        meta = json.loads(data)
+        meta = load_json(data)
         meta["Size"] += growth
         data = json.dumps(meta, separators=(",", ":")).encode() + b"\n"
     return len(data), [data]

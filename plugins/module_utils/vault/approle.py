@@ -15,6 +15,7 @@ from ..base.errors import VaultApiError, VaultConfigError
 from ..base.times import parse_time, parse_timestamp
 from ..base.untrusted import DataError, check_types
 from .client import VaultClient
+from .listing import list_keys
 from .responses import invalid_response_error
 
 SNAPSHOT_POLICY = """\
@@ -32,6 +33,10 @@ path "sys/plugins/catalog/*" { capabilities = ["read", "sudo"] }
 path "sys/quotas/rate-limit/*" { capabilities = ["read"] }
 path "sys/leases/lookup" { capabilities = ["update"] }
 path "sys/leases/lookup/*" { capabilities = ["list", "sudo"] }
+# List the nodes, for protect_vault and its assessment.
+path "sys/storage/raft/autopilot/state" { capabilities = ["read"] }
+path "sys/storage/raft/configuration" { capabilities = ["read"] }
+path "sys/ha-status" { capabilities = ["read"] }
 """
 
 TOKEN_TTL, TOKEN_MAX_TTL = 3600, 4 * 3600
@@ -45,7 +50,7 @@ _FIELDS = {
     **{name: [str] for name in ("token_policies", "token_bound_cidrs", "secret_id_bound_cidrs", "cidr_list")},
     "secret_id_ttl": int,
     "max_lease_ttl": int,
-    "metadata": {"replaces": str},
+    "metadata": {"replaces": str, "holder": str},
 }
 """Types of the fields that this file uses. These paths depend on the mount, so `responses.SCHEMAS` cannot list them."""
 
@@ -218,6 +223,7 @@ def new_secret_id(
     name: str,
     networks: Sequence[str] = (),
     replaces: Optional[Mapping[str, Any]] = None,
+    holder: str = "",
 ) -> str:
     """Return a new secret ID of the role. Raises VaultError.
 
@@ -225,10 +231,12 @@ def new_secret_id(
         networks: networks from which this secret ID can log in. They do not restrict its tokens.
         replaces: result of `look_up_secret_id` for the previous secret ID. Vault stores its accessor with the new
             secret ID, so that `destroy_replaced` finds it even after an interrupted run.
+        holder: names the agent that gets it, for `destroy_abandoned`.
     """
     body: dict[str, Any] = {"cidr_list": list(networks)} if networks else {}
-    if replaces and replaces.get("secret_id_accessor"):
-        body["metadata"] = json.dumps({"replaces": replaces["secret_id_accessor"]})
+    labels = {"replaces": (replaces or {}).get("secret_id_accessor"), "holder": holder}
+    if metadata := {label: value for label, value in labels.items() if value}:
+        body["metadata"] = json.dumps(metadata)
     return str(_call(client, "POST", f"auth/{mount}/role/{name}/secret-id", body or None, "secret_id")["secret_id"])
 
 
@@ -246,6 +254,28 @@ def destroy_replaced(client: VaultClient, mount: str, name: str, metadata: Mappi
     if write:
         client.request("POST", f"{path}/destroy", json=body)
     return True
+
+
+def destroy_secret_id(client: VaultClient, mount: str, name: str, secret_id: str) -> None:
+    """Destroy a secret ID that nobody has received. Raises VaultError."""
+    client.request("POST", f"auth/{mount}/role/{name}/secret-id/destroy", json={"secret_id": secret_id})
+
+
+def destroy_abandoned(client: VaultClient, mount: str, name: str, metadata: Mapping[str, Any]) -> bool:
+    """Destroy the other secret IDs of this one's holder, which a killed run or a reinstalled host has lost.
+
+    Return whether there were any. Raises VaultError.
+    """
+    holder = (metadata.get("metadata") or {}).get("holder")
+    path, found = f"auth/{mount}/role/{name}/secret-id", False
+    accessors = set(list_keys(client, path)) - {metadata["secret_id_accessor"]} if holder else ()
+    for accessor in accessors:
+        body = {"secret_id_accessor": accessor}
+        other = read_data(client, f"{path}-accessor/lookup", body) or {}
+        if (other.get("metadata") or {}).get("holder") == holder:
+            client.request("POST", f"{path}-accessor/destroy", json=body)
+            found = True
+    return found
 
 
 def needs_replacement(

@@ -28,6 +28,12 @@ def read_stanzas(config: str) -> dict[str, dict[str, str]]:
     return {" ".join(header.split()).replace('/"', '"'): _read_assignments(body) for header, body in stanzas}
 
 
+def read_blocks(config: str, header: str) -> list[str]:
+    """Return the text of each stanza whose header starts with this pattern, such as ``plugin "kms"``."""
+    pattern = rf'(?m)^\s*({header}(?:\s+"[^"]*")*\s*\{{(?:[^{{}}]|\{{[^{{}}]*\}})*\}})'
+    return re.findall(pattern, _strip_comments(config))
+
+
 def read_settings(config: str) -> dict[str, str]:
     """Return the last value of every option, regardless of its stanza."""
     return _read_assignments(_strip_comments(config))

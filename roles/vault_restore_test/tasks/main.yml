@@ -36,11 +36,7 @@
     interpreter: "{{ __vault_restore_test_interpreter if __vault_restore_test_environment.stat.exists else vault_snapshot_python | default(omit) }}"
     config: "{{ __vault_restore_test_config }}"
     credentials: "{{ vault_restore_test_credentials }}"
-    units:
-      custodes-restore-test.service: "{{ lookup('ansible.builtin.template', 'custodes-restore-test.service') }}"
-      custodes-restore-test.timer: "{{ lookup('ansible.builtin.template', 'custodes-restore-test.timer') }}"
-      custodes-restored-cleanup.service: "{{ lookup('ansible.builtin.template', 'custodes-restored-cleanup.service') }}"
-      custodes-restored-cleanup.timer: "{{ lookup('ansible.builtin.template', 'custodes-restored-cleanup.timer') }}"
+    units: "{{ __vault_restore_test_limits | custodes.security_dr._restore_test_units(__vault_restore_test_documentation) }}"
     verify: "{{ vault_restore_test_verify }}"
     state: "{{ vault_restore_test_state }}"
     purge: true

@@ -1,37 +1,42 @@
 ---
-- name: Check the requirements
-  ansible.builtin.import_tasks: preflight.yml
-
-- name: Apply the recovery point objective
-  ansible.builtin.import_tasks: objective.yml
-  vars:
-    __vault_snapshot_deployed_files: ["{{ __vault_snapshot_config_file }}", "/etc/systemd/system/{{ __vault_snapshot_unit }}.service"]
-
-- name: Install the agent
-  ansible.builtin.import_tasks: install.yml
-
-- name: Read the site record
-  ansible.builtin.slurp:
-    src: /etc/custodes/site.json
-  register: __vault_snapshot_site_record
+- name: Read the settings of an installed agent
+  custodes.security_dr.vault_protection_host_info:
+    name: "{{ vault_snapshot_name }}"
+    python: "{{ vault_snapshot_python }}"
+  register: __vault_snapshot_inspection
+  # The result has secrets. The next task reports a failure.
+  no_log: true
   failed_when: false
-  when: __vault_snapshot_has_sites and vault_snapshot_admin | length > 0
 
-- name: Grant the agent access to Vault
-  ansible.builtin.include_tasks: access.yml
-  when: vault_snapshot_admin | length > 0
+- name: Check the variables and the host
+  custodes.security_dr._vault_agent_step:
+    step: check
+    results: __vault_snapshot
+  register: __vault_snapshot_check
 
-- name: Configure the agent
-  ansible.builtin.import_tasks: configure.yml
+- name: Install the Python packages
+  ansible.builtin.include_tasks: python.yml
+  vars:
+    __vault_snapshot_optional_is_needed: "{{ __vault_snapshot_check.needs_optional }}"
+  when: __vault_snapshot_check.uses_pip is defined
 
-- name: Enable the timer
-  ansible.builtin.import_tasks: service.yml
+- name: Create the agent's login
+  custodes.security_dr._vault_agent_step:
+    step: grant
+    results: __vault_snapshot
+  register: __vault_snapshot_grant
+  no_log: true
+  # OpenBao rejects concurrent transactions on the same AppRole.
+  throttle: 1
 
-- name: Verify the agent after a change
-  ansible.builtin.include_tasks: verify.yml
-  when: vault_snapshot_verify | bool
+- name: Install the agent, and verify a change with a snapshot
+  custodes.security_dr._vault_agent_step:
+    step: install
+    results: __vault_snapshot
+  register: __vault_snapshot_install
 
-# This follows the verification, so that the stores have a snapshot that a standby can stage.
-- name: Keep the standby site ready
-  ansible.builtin.include_tasks: standby.yml
-  when: __vault_snapshot_has_sites
+- name: Verify that a standby site has the data
+  custodes.security_dr._vault_agent_step:
+    step: verify
+    results: __vault_snapshot
+  when: groups['vault_site_b'] | default([]) | length > 0

@@ -60,12 +60,17 @@
   when: __vault_snapshot_needs_optional and vault_snapshot_requirements == 'requirements.lock'
   register: __vault_snapshot_optional
 
+# protect_vault creates a virtual environment without pip.
+- name: Create the virtual environment, or add pip to it
+  ansible.builtin.command:
+    argv: ["{{ vault_snapshot_python }}", -I, -m, venv, "{{ __vault_snapshot_home }}/venv"]
+    creates: "{{ __vault_snapshot_home }}/venv/bin/pip"
+
 # --only-binary prevents builds from source, because pip does not check the hashes of build dependencies.
 - name: Install the Python packages in the virtual environment
   ansible.builtin.pip:
     requirements: "{{ __vault_snapshot_home }}/requirements.lock"
     virtualenv: "{{ __vault_snapshot_home }}/venv"
-    virtualenv_command: "{{ vault_snapshot_python }} -I -m venv"
     # By default, the module runs Python in /tmp, where any user can plant a Python module.
     chdir: "{{ __vault_snapshot_home }}"
     extra_args: >-

@@ -20,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.downlo
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import redaction
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     DrillError,
@@ -29,7 +30,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json, write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import TransitSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import cluster_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
     Origin,
     build_manifest,

@@ -22,6 +22,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.diff i
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.inventory import take_inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.verified_upload import (
+    VerifiedUpload,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     SnapshotCorruptError,
     SnapshotError,
@@ -29,9 +32,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     StoreError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.restore_test import _find_newest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.verified_upload import (
-    VerifiedUpload,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.compression import unwrap
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore

@@ -21,7 +21,7 @@ from unit.planted_secrets import MODULES
 
 NOT_TIME_SPANS = (
     r"\w*(bytes|port|percent|per_second|mib|keep|candidates|limit|every)|retries|attempts|min_count|hourly|daily|weekly|monthly|"
-    r"since|priority|[ug]id|parallel|key_(shares|threshold)|through|maximum|at_most|measured|spool_max|"
+    r"(logins_)?since|priority|[ug]id|parallel|key_(shares|threshold)|through|maximum|at_most|measured|spool_max|"
     r"network_namespaces|index|\w+_(open_files|nice)"
 )
 """Every other option that is a number must take a duration. ``since`` is a point in time."""

@@ -98,9 +98,9 @@ def row(name, **facts):
     return next(one for one in assess(**facts)["disasters"] if one["id"] == name)
 
 
-@pytest.mark.parametrize(("seal", "needs_host"), [("awskms", True), ("shamir", False)])
-def test_an_unproven_snapshot_names_the_host_that_its_proof_needs(seal, needs_host):
-    assert ("vault_restore_test" in row("cluster_lost", **sealed(seal))["why"]) is needs_host
+@pytest.mark.parametrize("seal", ["awskms", "shamir"])
+def test_protect_vault_proves_a_snapshot_with_any_seal(seal):
+    assert "protect_vault" in row("cluster_lost", **sealed(seal))["fix"]
 
 
 @pytest.mark.parametrize(

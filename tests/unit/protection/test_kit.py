@@ -12,10 +12,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+import yaml
 from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.vault import VaultSecret
 from ansible.plugins.filter import encryption
-from ansible.template import is_trusted_as_template
+from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, read_hosts
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
@@ -30,7 +31,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.ki
     Request,
     read_collection,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_secrets import SECRETS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import with_token
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
 CERTIFICATE = "-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\n"
 STORE = {"type": "s3", "bucket": "backups", "prefix": "prod", "access_key": "key", "secret_key": "store-secret"}
@@ -88,7 +91,13 @@ def write(path, source):
 def load_variables(path):
     loader = DataLoader()
     loader.set_vault_secrets([("default", VaultSecret(b"password"))])
-    return loader.load_from_file(str(path / VARIABLES), trusted_as_template=True)
+    variables = {}
+    # Ansible reads the files in this order.
+    for file in sorted((path / VARIABLES).parent.glob("*.yml")):
+        variables |= loader.load_from_file(str(file), trusted_as_template=True)
+    # The other variables need an inventory or the collection's filters.
+    names = variables.keys() & {f"vault_recovery_{name}" for name in ("store", "canaries", "rpo")}
+    return to_plain(Templar(loader, variables).template({name: variables[name] for name in names}))
 
 
 def load_hosts(path):
@@ -142,7 +151,7 @@ def test_no_planted_secret_reaches_the_kit(write, path, tmp_path, monkeypatch):
     notes = write(hosts=hosts, variables=variables, seal="awskms")["notes"]
 
     plain = b"".join(read_all(path).values()).decode()
-    everything = plain + json.dumps([load_variables(path), notes])
+    everything = plain + json.dumps([Cipher().decrypt((path / VARIABLES).read_text()), notes])
     assert not [text for text in ("PLANTED", str(tmp_path), sys.executable) if text in everything]
     assert STORE["secret_key"] not in plain
     assert len(notes) == 2
@@ -183,10 +192,16 @@ def test_refuses_a_kit_with_a_key_or_one_that_cannot_work(write, path, changes):
 def test_text_stays_text(write, path, text):
     variables = {"vault_recovery_store": {**STORE, "secret_key": text}, "vault_recovery_canaries": [text]}
     write(variables=variables)
-    loaded = load_variables(path)
-    assert loaded == read_kit(path, Cipher())["variables"] == variables
-    if "{" in text or "#" in text:
-        assert not is_trusted_as_template(loaded["vault_recovery_canaries"][0])
+    assert load_variables(path) == read_kit(path, Cipher())["variables"] == variables
+
+
+def test_only_the_secrets_are_encrypted(write, path):
+    """ansible-core 2.22 masks every value of an encrypted file in its output."""
+    login = {"auth_method": "approle", "mount_point": "custodes", "role_id": "role", "secret_id": "login-secret"}
+    write(variables={"vault_recovery_auth": login, "vault_recovery_canaries": ["custodes/canary"]})
+    encrypted = yaml.safe_load(Cipher().decrypt((path / VARIABLES).read_text()))
+    assert sorted(encrypted[SECRETS].values()) == ["key", "login-secret", "role", "store-secret"]
+    assert list(encrypted) == [SECRETS]
 
 
 def test_variables_that_were_read_back_give_the_same_kit(write, path, tmp_path):
@@ -207,7 +222,9 @@ def test_variables_that_were_read_back_give_the_same_kit(write, path, tmp_path):
 def test_a_directory_that_is_not_this_kit_stays_unchanged(write, path, case):
     write()
     if case == "format":
-        (path / kit.MARKER).write_text(json.dumps({**json.loads((path / kit.MARKER).read_text()), "format": 2}))
+        (path / kit.MARKER).write_text(
+            json.dumps({**json.loads((path / kit.MARKER).read_text()), "format": kit.FORMAT + 1})
+        )
     if case == "not a kit":
         (path / kit.MARKER).unlink()
     before = read_all(path)

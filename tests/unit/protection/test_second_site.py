@@ -109,7 +109,7 @@ def test_a_new_host_gets_the_stores_and_the_heartbeat_of_the_active_site_and_a_l
     login = {"url": url("a1"), "role_id": "id", "secret_id_credential": "vault-secret-id"}
     config = {"vault": login, "destinations": [old], "heartbeat": {"url_credential": "ping"}}
     second = make_second(make_host("a1", config, {"vault-secret-id": "1", "s3": "2", "ping": "3"}))
-    host = second.inherit(second.hosts["b1"])
+    host = agents.inherit(second.hosts["b1"], second.running)
     values = agents.plan_agent(host, {"url": url("b1")}, {"url": "admin"}, [BUCKET], is_node=True)["variables"]
     assert values["vault_snapshot_destinations"] == [old, BUCKET]
     assert values["vault_snapshot_credentials"] == {"s3": "2", "ping": "3"}

@@ -9,12 +9,12 @@ import hashlib
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotMismatchError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import (
     list_other_safety_snapshots,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import restore
 from lab import archives
 from unit.vault.fake import URL, FakeVault, errors, node
 

@@ -11,6 +11,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import SNAPSHOT_API
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import (
+    RestoreResult,
+    inspect_target,
+    restore,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     SnapshotCorruptError,
@@ -20,11 +25,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultPermissionError,
     VaultSealedError,
     VaultUnreachableError,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import (
-    RestoreResult,
-    inspect_target,
-    restore,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path, verify
 from lab import archives

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import restore
 from unit.modules.runner import for_vault
 from unit.recovery.test_replaced_files import CHOSEN
 from unit.vault.fake import URL, FakeVault, errors, node

@@ -8,6 +8,9 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.verified_upload import (
+    mark_unchanged,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     Code,
     RecoveryError,
@@ -23,9 +26,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import (
     RestorePlan,
     RestoreRun,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.verified_upload import (
-    mark_unchanged,
 )
 from unit.vault.fake import URL, errors, node
 

@@ -23,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalo
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import describe_not_found, fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.generations import read_generations
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     FileError,
@@ -30,7 +31,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotMismatchError,
     StoreError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore

@@ -12,7 +12,9 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 
+from ...backup import upload
 from ...backup.download import SNAPSHOT_API, take_snapshot
+from ...backup.verified_upload import before_upload
 from ...base.errors import Code, CustodesError, RecoveryError, VaultApiError, VaultError, VaultPermissionError
 from ...base.files import check_unused, read_json, reserved_json
 from ...snapshot.passport import get_passport
@@ -22,11 +24,9 @@ from ...vault.cluster import read_cluster, wait_for
 from ..engine.context import Context
 from ..engine.journal import INIT_FILE, check_lock
 from ..report.summary import BEGIN_RESTORE
-from . import upload
 from .marker import create_marker
 from .plan import INITIALIZE, REPLACE
 from .progress import NeedsRestart, Restart, RestoreRun
-from .verified_upload import before_upload
 
 _UPLOAD_SECONDS, _RELOAD_SECONDS = 600.0, 300.0
 

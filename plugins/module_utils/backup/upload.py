@@ -11,8 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from ...backup.download import SNAPSHOT_API
-from ...base.errors import (
+from ..base.errors import (
     Code,
     SnapshotMismatchError,
     VaultApiError,
@@ -24,15 +23,16 @@ from ...base.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
-from ...snapshot.archive import SnapshotInfo
-from ...snapshot.manifest import known_product, read_manifest, verify
-from ...vault.audit import SERVER_CONFIG, read_declared_devices
-from ...vault.client import VaultClient
-from ...vault.cluster import read_settled_cluster, wait_for, wait_for_peers
-from ...vault.failures import check_raft
-from ...vault.health import NodeHealth, read_health
-from ...vault.join import join_empty_nodes
-from ...vault.products import VAULT, has_declarative_audit
+from ..snapshot.archive import SnapshotInfo
+from ..snapshot.manifest import known_product, read_manifest, verify
+from ..vault.audit import SERVER_CONFIG, read_declared_devices
+from ..vault.client import VaultClient
+from ..vault.cluster import read_settled_cluster, wait_for, wait_for_peers
+from ..vault.failures import check_raft
+from ..vault.health import NodeHealth, read_health
+from ..vault.join import join_empty_nodes
+from ..vault.products import VAULT, has_declarative_audit
+from .download import SNAPSHOT_API
 from .verified_upload import VerifiedUpload, before_upload, mark_unchanged
 
 

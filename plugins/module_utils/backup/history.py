@@ -8,15 +8,19 @@ from __future__ import annotations
 from datetime import datetime, timezone
 from typing import TypedDict
 
-from ..backup.catalog import iter_valid_copies
-from ..backup.inventory import take_inventory
-from ..backup.restore_tests import PASSED, read_restore_test
+from ..base.times import parse_time
 from ..snapshot.passport import get_passport
 from ..stores.base import Store
+from .catalog import iter_valid_copies
+from .inventory import take_inventory
+from .restore_tests import PASSED, read_restore_test
 
 
 class History(TypedDict):
-    """The newest valid snapshot, and the newest proven one with the same keys. Times are Unix times, or 0."""
+    """The newest valid snapshot, and the newest proven one with the same keys. Times are Unix times, or 0.
+
+    `proven_at` is the time of that snapshot, and `tested_at` that of its restore test.
+    """
 
     newest: str
     newest_at: int
@@ -24,9 +28,10 @@ class History(TypedDict):
     key_generation: str
     proven: str
     proven_at: int
+    tested_at: int
 
 
-EMPTY = History(newest="", newest_at=0, cluster_id="", key_generation="", proven="", proven_at=0)
+EMPTY = History(newest="", newest_at=0, cluster_id="", key_generation="", proven="", proven_at=0, tested_at=0)
 
 
 def read_history(store: Store) -> History:
@@ -44,5 +49,6 @@ def read_history(store: Store) -> History:
             break
         if (result := read_restore_test(store, copy.entry, manifest)) and result["result"] == PASSED:
             history["proven"], history["proven_at"] = copy.entry.name, int(copy.entry.taken_at.timestamp())
+            history["tested_at"] = parse_time(result["tested_at"])
             break
     return history

@@ -13,10 +13,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from ...base.errors import CustodesError, FileError, SnapshotMismatchError
-from ...base.files import explain
-from ...snapshot.archive import SnapshotInfo
-from ...snapshot.compression import GZIP_ERRORS, is_wrapped
+from ..base.errors import CustodesError, FileError, SnapshotMismatchError
+from ..base.files import explain
+from ..snapshot.archive import SnapshotInfo
+from ..snapshot.compression import GZIP_ERRORS, is_wrapped
 
 _BLOCK_SIZE = 1024 * 1024
 

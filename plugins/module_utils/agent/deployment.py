@@ -1,0 +1,144 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Bring the snapshot agent and the restore test of one host to their desired state, in one call."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cache
+
+from ..base.install import build_diff
+from ..base.paths import set_up_directory
+from ..node import agent_environment as environment
+from ..node.agent_files import SavedFile, restore_files
+from ..node.agent_jobs import SECRET_ID, Job, RestoreTestJob
+from ..node.agent_units import AGENT
+from ..offline.sandbox import find_obstacle
+from ..vault.sites import write_site
+from . import zipapp
+from .desired_state import CONFIG_DIRECTORY, DesiredState, File, Host
+from .service import CommandRunner, Outcome, Service
+from .snapshot_service import SnapshotService
+
+_PACKAGE_MANAGERS = {
+    "apt-get": ("install", "--yes", "--no-install-recommends"),
+    "dnf": ("install", "--assumeyes"),
+    "yum": ("install", "--assumeyes"),
+    "zypper": ("--non-interactive", "install"),
+}
+
+
+@dataclass
+class Deployment:
+    """One call. The attributes after the first three collect its result.
+
+    Attributes:
+        has_changed_test: whether the restore test is new or different.
+        sandbox_obstacle: why the host has not got the restore test, or "".
+    """
+
+    run: CommandRunner
+    check_mode: bool = False
+    root: str = "/"
+    changes: list[str] = field(default_factory=list)
+    diff: list[dict[str, str]] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+    has_changed_test: bool = False
+    sandbox_obstacle: str = ""
+
+    def check(self, job: Job) -> None:
+        """Raise ServiceError if the host cannot run the snapshot agent. This changes nothing."""
+        if "snapshot" in job:
+            SnapshotService(job["snapshot"], self.run, self.root).check()
+
+    def install(self, job: Job) -> None:
+        """Do the job. Raises ServiceError and FileError."""
+        self.check(job)
+        if "wheels" in job:
+            names = environment.install_wheels(job["wheels"], job["python"], self._run_program)
+            self.changes += [f"package {name}" for name in names]
+        self._write_public_files(job.get("files", {}))
+        if "site_record" in job and write_site(job["site_record"], writes=not self.check_mode):
+            self.changes.append("site record")
+        build_agent = cache(zipapp.build)
+        if "snapshot" in job:
+            snapshot = SnapshotService(job["snapshot"], self.run, self.root, check_mode=self.check_mode)
+            snapshot.build_agent = build_agent
+            self._add(snapshot.deploy(has_changed=bool(self.changes)))
+        if test := job.get("restore_test"):
+            files = (test["config"], test["credentials"], test["units"])
+            desired = DesiredState("restore-test", AGENT, environment.INTERPRETER, *files)
+            service = Service(desired, self.run, self.root, check_mode=self.check_mode)
+            service.build_agent = build_agent
+            self._install_restore_test(service, test)
+
+    def has_secret_id(self, job: Job) -> bool:
+        """Return whether the host holds the secret ID of the job, even if a later step has failed."""
+        snapshot = job.get("snapshot")
+        if snapshot is None or SECRET_ID not in snapshot["credentials"]:
+            return False
+        stored = Host(self.root).read(f"{snapshot['directory']}/credentials/{SECRET_ID}")
+        return stored.decode(errors="replace") == snapshot["credentials"][SECRET_ID]
+
+    def roll_back(self, saved: Mapping[str, SavedFile]) -> None:
+        """Put the files of an earlier inspection back. Raises FileError."""
+        self.changes += restore_files(saved, self.root)
+        names = [os.path.basename(path) for path in self.changes if path.endswith(".timer") and path not in saved]
+        if names:
+            self._run_program(["systemctl", "disable", "--now", *names])
+        if self.changes:
+            self._run_program(["systemctl", "daemon-reload"])
+
+    def _run_program(self, command: Sequence[str]) -> tuple[int, str]:
+        status, out, error = self.run(command, {})
+        return status, out + error
+
+    def _add(self, outcome: Outcome) -> None:
+        self.changes += outcome.changes
+        self.diff += outcome.diff
+        self.warnings += outcome.warnings
+
+    def _write_public_files(self, files: Mapping[str, str]) -> None:
+        host = Host(self.root)
+        for path, text in files.items():
+            file = File(path, text.encode(), 0o644, path, host.read(path).decode(errors="replace"), text)
+            if host.is_up_to_date(file):
+                continue
+            if not self.check_mode:
+                set_up_directory(host.path(CONFIG_DIRECTORY), 0o755)
+                host.write(file)
+            self.changes.append(path)
+            self.diff.append(build_diff(path, file.before, file.after))
+
+    def _install_restore_test(self, service: Service, test: RestoreTestJob) -> None:
+        if not test["is_wanted"]:
+            self._add(service.uninstall(purge=True))
+            return
+        if not test["config"]["node"].get("isolation_ensured_by"):
+            self._install_bubblewrap()
+            self.sandbox_obstacle = find_obstacle()
+        is_prepared = not self.check_mode or Host(self.root).path(service.desired.config_file).exists()
+        if self.sandbox_obstacle:
+            return
+        if is_prepared:
+            outcome = service.install(verify=False)
+            self._add(outcome)
+            self.has_changed_test = bool(outcome.changes)
+        else:
+            self.changes.append("restore test")
+
+    def _install_bubblewrap(self) -> None:
+        """A host may reach no mirror. The caller then reports that the package is missing."""
+        if shutil.which("bwrap") or self.check_mode:
+            return
+        for manager, arguments in _PACKAGE_MANAGERS.items():
+            if shutil.which(manager):
+                status, _out, _error = self.run(
+                    [manager, *arguments, "bubblewrap"], {"DEBIAN_FRONTEND": "noninteractive"}
+                )
+                self.changes += [] if status else ["package bubblewrap"]
+                return

@@ -1,0 +1,69 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Start what needs the first snapshot: the standby site's service, the restore test and the escrow snapshot."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from ..base.errors import ServiceError
+from ..base.journal import read_last_run
+from ..base.untrusted import load_json
+from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND
+from .restore_test import SKIPPED
+from .service import CommandRunner
+
+Feeder = Callable[[Sequence[str], str], tuple[int, str, str]]
+"""Runs a program with a standard input."""
+
+
+class Verdict(NamedTuple):
+    """A result for people."""
+
+    text: str
+    has_failed: bool = False
+
+
+def stage(run: CommandRunner, service: str) -> None:
+    """Run the service of the standby site. On the active site, it does nothing. Raises ServiceError."""
+    status, _out, error = run(["systemctl", "start", service], {})
+    if status:
+        raise ServiceError(f"The agent is installed, but {service} has failed: {read_last_run(run, service) or error}")
+
+
+def prove(run: CommandRunner, host: str) -> Verdict:
+    """Run the restore test as its timer does. The text is empty if another node has recently passed."""
+    service = f"{RESTORE_TEST}.service"
+    if run(["systemctl", "is-active", service], {})[1].strip() == "activating":
+        # This run has started with the previous files and the previous snapshot.
+        run(["systemctl", "start", service], {})
+    previous = _read_report(run)
+    status, _out, error = run(["systemctl", "start", service], {})
+    report = _read_report(run)
+    if report != previous and not report.get("problem"):
+        text = f"Proven: {report['snapshot']} was restored on an isolated node on {host} in {report['seconds']} s."
+        return Verdict(" ".join([text, *report["warnings"]]))
+    journal = read_last_run(run, service)
+    if not status and SKIPPED in journal:
+        return Verdict("")
+    problem = report["problem"] if report != previous else journal or error
+    return Verdict(f"Not proven: the restore test on {host} has failed. {problem}", has_failed=True)
+
+
+def _read_report(run: CommandRunner) -> dict[str, Any]:
+    status, out, _error = run([*RESTORE_TEST_COMMAND, "--last", "--json"], {})
+    return {} if status else dict(load_json(out, surrogates=True))
+
+
+def make_escrow(feed: Feeder, request: Mapping[str, Any], limits: Sequence[str]) -> Verdict:
+    """Make an escrow snapshot, within the restore test's `limits`."""
+    # A scope inherits the standard input, but takes only the settings of its control group.
+    properties = [f"--property={limit}" for limit in limits if limit.startswith(("CPU", "Memory"))]
+    command = ["systemd-run", "--scope", "--quiet", "--collect", *properties, "nice", *RESTORE_TEST_COMMAND, "--escrow"]
+    status, out, error = feed(command, json.dumps(request))
+    if status:
+        return Verdict(f"No escrow snapshot was made: {(error or out).strip()}", has_failed=True)
+    return Verdict(f"Escrow snapshot: {out.strip()}. With the recovery key shares, it opens every later snapshot.")

@@ -1,0 +1,155 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Install the snapshot agent. Unlike the other commands, it has a user of its own, and a snapshot verifies it."""
+
+from __future__ import annotations
+
+import grp
+import os
+import pwd
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from ..base.errors import ServiceError
+from ..base.journal import read_last_run
+from ..base.service_paths import Permissions, ensure_directory
+from ..node.agent_environment import INTERPRETER
+from ..node.agent_jobs import SnapshotJob
+from ..node.agent_units import AGENT, SNAPSHOT_USER
+from ..vault.sites import STAGE_DIRECTORY
+from . import zipapp
+from .desired_state import UNITS_DIRECTORY, DesiredState, File
+from .service import CommandRunner, Outcome, Service
+from .service_files import check_service_files
+from .snapshot import LOGIN_FAILED
+
+_SHARED_STATE = "/var/lib/custodes"
+"""Host detection and the watchdog keep their state here, so the agent's user must not own this directory."""
+
+
+class SnapshotService(Service):
+    """The snapshot agent on this host."""
+
+    earlier_units: Mapping[str, str] = {"vault-snapshot": "custodes-snapshot"}
+
+    def __init__(self, job: SnapshotJob, run: CommandRunner, root: str = "/", *, check_mode: bool = False) -> None:
+        files = (job["config"], job["credentials"], job["units"], job["directory"])
+        super().__init__(DesiredState("snapshot", AGENT, INTERPRETER, *files), run, root, check_mode=check_mode)
+        self._job = job
+        self._check_option = "--check-login" if job["checks_login"] else "--check-config"
+
+    def check(self) -> None:
+        """Raise ServiceError if this host cannot run the service. This changes nothing."""
+        self._preflight()
+        desired = self.desired
+        unit_file = self.host.path(f"{UNITS_DIRECTORY}/{desired.service}")
+        check_service_files(unit_file, desired.units[desired.service], desired.config)
+
+    def deploy(self, *, has_changed: bool) -> Outcome:
+        """Install the agent, and verify it. `has_changed` counts as a change. Raises ServiceError and FileError."""
+        self._create_user()
+        outcome = self.install(verify=False)
+        job = self._job
+        if self._check_mode or not job["verify"]:
+            return outcome
+        backup = self.desired.service
+        has_failed = self._read_unit_properties()[backup].get("Result") != "success"
+        runs = bool(outcome.changes) or has_changed or has_failed or job["is_requested"]
+        if runs:
+            self._start(backup)
+        return outcome._replace(ran=runs)
+
+    def _start(self, service: str) -> None:
+        if self._read_unit_properties()[service].get("ActiveState") == "activating":
+            # This run has started with the previous files.
+            self._run(["systemctl", "start", service], {})
+        status, _out, error = self._run(["systemctl", "start", service], {})
+        journal = read_last_run(self._run, service)
+        if status:
+            raise ServiceError(f"The agent is installed, but {service} has failed: {journal or error}")
+        warnings = [line.strip() for line in journal.splitlines() if line.lstrip().startswith("Warning: ")]
+        self._warnings += [line.removeprefix("Warning: ") for line in warnings]
+
+    def _create_user(self) -> None:
+        if _find_user() is None:
+            options = ["--system", "--no-create-home", "--shell=/usr/sbin/nologin", f"--home-dir={self._job['home']}"]
+            group = f"--gid={SNAPSHOT_USER}" if _find_group(SNAPSHOT_USER) else "--user-group"
+            self._apply_change("user created", self._require, ["useradd", *options, group, SNAPSHOT_USER])
+
+    def _require(self, command: Sequence[str]) -> None:
+        status, out, error = self._run(command, {})
+        if status:
+            raise ServiceError(f"{command[0]} has failed: {(error or out).strip()}. Fix the cause, and run this again.")
+
+    def _build_files(self, agent: bytes, interpreter: str) -> list[File]:
+        """The service reads its configuration itself. systemd reads the credentials for it."""
+        if not self._exists(interpreter):
+            # Only check mode gets here. It has not created the virtual environment.
+            self.build_agent = _build_without_bytecode
+        group = _find_group(SNAPSHOT_USER)
+        gid, config_file = group.gr_gid if group else -1, self.desired.config_file
+        files = super()._build_files(agent, interpreter)
+        return [file._replace(mode=0o640, gid=gid) if file.path == config_file else file for file in files]
+
+    def _validate_files(self, all_files: Sequence[File], changed_files: Sequence[File], interpreter: str) -> None:
+        # In check mode, the packages, the CA files and the login may not exist yet.
+        if not self._check_mode:
+            super()._validate_files(all_files, changed_files, interpreter)
+
+    def _check_config(self, interpreter: str, agent: Path, config: Path, credentials: Path) -> None:
+        try:
+            super()._check_config(interpreter, agent, config, credentials)
+        except ServiceError as error:
+            _before, failure, reason = str(error).partition(LOGIN_FAILED)
+            if not failure:
+                raise
+            raise ServiceError(
+                f"{failure}{reason.removesuffix(' Nothing was changed.')} The secret ID on the host was not changed. "
+                "If Vault rejected the source address, set vault_snapshot_bound_cidrs to the addresses that Vault "
+                "sees. If vault_snapshot_bound_cidrs is wrong, Vault also rejects the existing secret IDs."
+            ) from None
+
+    def _create_directories(self) -> None:
+        state = self.desired.config["state_directory"]
+        has_standby = len(self.desired.timers) > 1
+        user = _find_user()
+        own = Permissions(0o700, user.pw_uid, user.pw_gid) if user else Permissions(0o700)
+        if os.path.dirname(os.path.normpath(state)) == _SHARED_STATE:
+            self._ensure(_SHARED_STATE, Permissions(0o755, os.geteuid(), os.getegid()))
+        for path in (state, *self._job["directories"], *([STAGE_DIRECTORY] if has_standby else [])):
+            self._ensure(path, own)
+        if metrics := self.desired.config.get("metrics_file"):
+            self._share_metrics(os.path.dirname(metrics), own.gid)
+        super()._create_directories()
+
+    def _ensure(self, path: str, permissions: Permissions) -> None:
+        if ensure_directory(str(self.host.path(path)), permissions, self._check_mode):
+            self._changes.append(f"directory {path}")
+
+    def _share_metrics(self, directory: str, own_gid: int) -> None:
+        """On Debian, only root can write to this directory. If another role has set its group, join that group."""
+        path = self.host.path(directory)
+        gid = path.stat().st_gid if path.exists() else 0
+        if gid in (0, own_gid):
+            self._ensure(directory, Permissions(0o775, gid=own_gid))
+        elif gid not in os.getgrouplist(SNAPSHOT_USER, max(own_gid, 0)):
+            command = ["usermod", "--append", f"--groups={gid}", SNAPSHOT_USER]
+            self._apply_change("user added to the group of the metrics", self._require, command)
+
+
+def _build_without_bytecode(interpreter: str) -> bytes:
+    return zipapp.build(interpreter, compiled=False)
+
+
+def _find_user() -> pwd.struct_passwd | None:
+    with suppress(KeyError):
+        return pwd.getpwnam(SNAPSHOT_USER)
+    return None
+
+
+def _find_group(name: str) -> grp.struct_group | None:
+    with suppress(KeyError):
+        return grp.getgrnam(name)
+    return None

@@ -1,0 +1,177 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The systemd units of the snapshot agent and of the restore test. Source: systemd.exec(5)."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from ..vault.sites import STAGE_DIRECTORY
+
+AGENT = "/usr/local/bin/custodes"
+SNAPSHOT_USER = "custodes-snapshot"
+RESTORE_TEST = "custodes-restore-test"
+RESTORE_TEST_COMMAND = (AGENT, "restore-test", "--config", "/etc/custodes/restore-test.json")
+
+_HARDENING = (
+    *("CapabilityBoundingSet=", "LockPersonality=yes", "MemoryDenyWriteExecute=yes", "NoNewPrivileges=yes"),
+    *("PrivateDevices=yes", "PrivateTmp=yes", "ProtectClock=yes", "ProtectControlGroups=yes", "ProtectHome=yes"),
+    *("ProtectHostname=yes", "ProtectKernelLogs=yes", "ProtectKernelModules=yes", "ProtectKernelTunables=yes"),
+    *("ProtectProc=invisible", "RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX", "RestrictNamespaces=yes"),
+    *("RestrictRealtime=yes", "RestrictSUIDSGID=yes", "SystemCallArchitectures=native"),
+    *("SystemCallFilter=@system-service", "SystemCallFilter=~@privileged @resources"),
+)
+
+
+@dataclass(frozen=True)
+class SnapshotUnits:
+    """The units of one snapshot agent. Time spans are in the syntax of systemd.
+
+    Attributes:
+        suffix: ``-NAME`` for an agent with a name.
+        credentials: path of each credential, by its name.
+        directories: the stores that are directories.
+        has_objective: whether vault_rpo is set.
+    """
+
+    suffix: str
+    config_file: str
+    credentials: dict[str, str]
+    directories: Sequence[str]
+    state_directory: str
+    metrics_directory: str
+    on_calendar: str
+    randomized_delay: str
+    timeout: str
+    io_class: str
+    has_objective: bool
+
+    def format_snapshot(self) -> dict[str, str]:
+        """Return the service and the timer of the backup."""
+        purpose = [
+            "Description=Take a verified snapshot of Vault and store it in every destination",
+            "# A restore test waits for a running backup. A backup never waits.",
+            f"Before={RESTORE_TEST}.service",
+        ]
+        timer = _format_timer(
+            f"Take a verified snapshot of Vault {'regularly' if self.has_objective else 'every night'}",
+            f"OnCalendar={self.on_calendar}",
+            "# All nodes must start at the same time. Otherwise, a leader change could cause two snapshots or none.",
+            f"RandomizedDelaySec={self.randomized_delay}",
+            "AccuracySec=1s",
+            "Persistent=true",
+        )
+        service = self._format_service(purpose, "snapshot --once", [self.state_directory, *self.directories])
+        return {f"custodes-snapshot{self.suffix}.service": service, f"custodes-snapshot{self.suffix}.timer": timer}
+
+    def format_standby(self) -> dict[str, str]:
+        """Return the units of a second site. Both sites get them, and the site record decides in each run."""
+        description = "Keep the standby site of Vault ready for a failover"
+        service = self._format_service([f"Description={description}"], "standby", [STAGE_DIRECTORY])
+        timer = _format_timer(
+            f"{description}, every minute",
+            "# Snapshots start at the full minute.",
+            "OnCalendar=*:*:30",
+            "AccuracySec=1s",
+        )
+        return {f"custodes-standby{self.suffix}.service": service, f"custodes-standby{self.suffix}.timer": timer}
+
+    def _format_service(self, purpose: Sequence[str], command: str, writable: Sequence[str]) -> str:
+        # The user prometheus owns /var/lib/prometheus, and could replace a subdirectory with a link that systemd
+        # cannot resolve. The service would then fail to start, so the unit names the directory itself.
+        metrics = re.sub(r"^/var/lib/prometheus/.*", "/var/lib/prometheus", self.metrics_directory)
+        return _format(
+            "[Unit]",
+            *purpose,
+            "Wants=network-online.target",
+            "After=network-online.target vault.service",
+            *(f"RequiresMountsFor={directory}" for directory in self.directories),
+            "",
+            "[Service]",
+            "Type=oneshot",
+            f"User={SNAPSHOT_USER}",
+            f"Group={SNAPSHOT_USER}",
+            f"ExecStart={AGENT} {command} --config {self.config_file}",
+            *(f"LoadCredential={name}:{path}" for name, path in sorted(self.credentials.items())),
+            f"TimeoutStartSec={self.timeout}",
+            "UMask=0077",
+            "Nice=10",
+            f"IOSchedulingClass={self.io_class}",
+            "",
+            "# The agent can write only to its own directories. A missing metrics directory must not stop the backup.",
+            "ProtectSystem=strict",
+            *(f"ReadWritePaths={directory}" for directory in writable if directory),
+            *([f"ReadWritePaths=-{metrics}"] if metrics else []),
+            *_HARDENING,
+        )
+
+
+@dataclass(frozen=True)
+class RestoreTestUnits:
+    """The units of the restore test. `timeout` is in the syntax of systemd."""
+
+    on_calendar: str
+    timeout: str
+    memory_max: str
+    io_class: str
+    documentation: str
+    is_on_node: bool = False
+
+    @property
+    def limits(self) -> list[str]:
+        """The settings that give priority to the host's other services, also in a shortage of memory."""
+        limits = [f"MemoryMax={self.memory_max}", "OOMScoreAdjust=500", "OOMPolicy=continue", "Nice=10"]
+        limits.append(f"IOSchedulingClass={self.io_class}")
+        # The server must answer Raft's heartbeats in time, and must not be moved to the swap space.
+        return [*limits, "CPUWeight=20", "CPUQuota=100%", "MemorySwapMax=0"] if self.is_on_node else limits
+
+    def format_all(self) -> dict[str, str]:
+        """Return the services and the timers."""
+        command = " ".join(RESTORE_TEST_COMMAND)
+        test, cleanup = "Prove the newest Vault snapshot by restoring it", "Remove the data of a restored Vault node"
+        service = _format(
+            "[Unit]",
+            f"Description={test}",
+            f"Documentation={self.documentation}",
+            "Wants=network-online.target",
+            "After=network-online.target custodes-snapshot.service",
+            "StartLimitIntervalSec=0",
+            "",
+            "[Service]",
+            "Type=oneshot",
+            f"ExecStart={command} --run{' --if-due' if self.is_on_node else ''}",
+            f"ExecStopPost=-{command} --clean",
+            f"TimeoutStartSec={self.timeout}",
+            "# An operator's restored node stops this run with SIGTERM.",
+            "SuccessExitStatus=143",
+            "UMask=0077",
+            *self.limits,
+            "",
+            "# The agent needs root to create the namespaces that isolate the restored node.",
+            *("ProtectSystem=full", "ProtectHome=read-only", "PrivateTmp=yes", "NoNewPrivileges=yes"),
+        )
+        # After an outage, all nodes would catch up simultaneously.
+        catches_up = f"Persistent={'false' if self.is_on_node else 'true'}"
+        cleanup += " whose run was killed"
+        return {
+            f"{RESTORE_TEST}.service": service,
+            f"{RESTORE_TEST}.timer": _format_timer(
+                test, f"OnCalendar={self.on_calendar}", "AccuracySec=1s", catches_up
+            ),
+            "custodes-restored-cleanup.service": _format(
+                "[Unit]", f"Description={cleanup}", "", "[Service]", "Type=oneshot", f"ExecStart={command} --clean"
+            ),
+            "custodes-restored-cleanup.timer": _format_timer(cleanup, "OnCalendar=*:20"),
+        }
+
+
+def _format_timer(description: str, *schedule: str) -> str:
+    install = ("[Install]", "WantedBy=timers.target")
+    return _format("[Unit]", f"Description={description}", "", "[Timer]", *schedule, "", *install)
+
+
+def _format(*lines: str) -> str:
+    return "\n".join(["# Ansible managed", *lines, ""])

@@ -1,0 +1,249 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find out what protect_vault has to do: the facts of the cluster, and what earlier runs have left. No decisions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from typing import Any, TypeVar
+
+from ..backup.escrows import Escrow, Fit, find_best, list_escrows, locate_escrow
+from ..backup.history import EMPTY, History, read_history
+from ..backup.schedule import read_rpo
+from ..base.errors import CustodesError, ProtectionError, VaultAuthError, VaultPermissionError
+from ..snapshot.passport import get_passport
+from ..stores import open_store
+from ..vault import auth
+from ..vault.client import VaultClient
+from ..vault.failures import check_raft
+from ..vault.health import NodeHealth, read_health, read_peers
+from . import access, storage
+from .assessment_cluster import read_present_keys
+from .host import Server
+from .names import RECOVERY, RESTORE_TEST, SNAPSHOT
+from .nodes import find_nodes, read_members
+from .site import Site
+from .storage import Options
+
+LOGINS = {RECOVERY: "vault_recovery_auth", RESTORE_TEST: "vault_protect_test_auth", SNAPSHOT: "vault_protect_pod_auth"}
+"""The variable of the kit that keeps each login. The secret IDs of hosts stay on the hosts."""
+_Fact = TypeVar("_Fact")
+
+
+class Reader:
+    """Reads as the administrator, or else with the backup's login, which exists after the first run.
+
+    Attributes:
+        admin: the administrator's client. Once the nodes are known, it talks to the leader.
+    """
+
+    def __init__(self, admin: VaultClient, *, may_log_in: bool) -> None:
+        self.admin, self._may_log_in = admin, may_log_in
+
+    def read(self, read: Callable[[VaultClient], _Fact]) -> _Fact | None:
+        """Return the result of `read`, or None if no login has the permission. Raises VaultError."""
+        with suppress(VaultPermissionError):
+            return read(self.admin)
+        login = access.borrow_backup_login(self.admin) if self._may_log_in else None
+        with suppress(VaultPermissionError, VaultAuthError):
+            if login:
+                with auth.session(self.admin.connection, login) as client:
+                    return read(client)
+        return None
+
+
+@dataclass(frozen=True)
+class Cluster:
+    """The cluster.
+
+    Attributes:
+        nodes: the state of each host's node, by the name of the host.
+        peer_count: the number of its nodes, or 0 if no login may read it yet.
+        server: the settings of a node that shows the seal.
+        audit_logs: the files of the audit devices.
+    """
+
+    health: NodeHealth
+    nodes: Mapping[str, NodeHealth]
+    peer_count: int
+    server: Server
+    audit_logs: Sequence[str]
+    notes: Sequence[str]
+
+    @property
+    def seal_type(self) -> str:
+        """The type of the seal. An old server reports only that it unseals itself."""
+        return (self.health.seal or {}).get("type") or "auto-unseal"
+
+    @property
+    def is_shamir(self) -> bool:
+        """Whether key shares unseal the nodes."""
+        return self.seal_type == "shamir"
+
+    @property
+    def seal_options(self) -> dict[str, str]:
+        """The public options of the seal, as far as a node shows them."""
+        return self.server.get("seals", {}).get(self.seal_type, {})
+
+    @property
+    def threshold(self) -> int:
+        """The number of unseal or recovery key shares that are needed, or 0 if the cluster has none."""
+        return (self.health.seal or {}).get("threshold") or 0
+
+    @property
+    def has_one_node(self) -> bool:
+        """Whether the leader has no standby."""
+        return (self.peer_count or len(self.nodes)) == 1
+
+    def leads(self, host: str) -> bool:
+        """Return whether this host's node is the leader."""
+        return host in self.nodes and self.nodes[host].http_status == 200
+
+
+@dataclass(frozen=True, repr=False)
+class Protection:
+    """What earlier runs have left.
+
+    Attributes:
+        logins: the logins of the kit that Vault accepts, by role.
+        missing_roles: the roles for which the kit needs a new login.
+        logins_since: Unix time at which Vault issued the newest of `logins`.
+        history: that of the first store, or None if the controller cannot read it.
+        escrow: how the best escrow snapshot fits today's keys, or None if none was found.
+        lacks_canary: the recovery's login finds no canary.
+    """
+
+    logins: Mapping[str, access.Login]
+    missing_roles: Sequence[str]
+    logins_since: int
+    history: History | None
+    escrow: Fit | None
+    lacks_canary: bool
+
+    @property
+    def is_proven(self) -> bool:
+        """Whether a restore has proven a snapshot that has today's logins."""
+        history = self.history or EMPTY
+        return bool(history["proven"]) and history["proven_at"] >= self.logins_since and not self.missing_roles
+
+    @property
+    def lacks_snapshot(self) -> bool:
+        """Whether the newest snapshot is known to be older than the logins."""
+        return self.history is not None and self.history["newest_at"] < self.logins_since
+
+
+def check_site(site: Site, client: VaultClient) -> None:
+    """Raise CustodesError if the hosts, the cluster or the token cannot do what protect_vault needs."""
+    hosts = {host.name: host.facts for host in (*site.agents, *site.testers)}
+    problems = [f"{name}: {', '.join(facts['problems'])}" for name, facts in hosts.items() if facts["problems"]]
+    if problems:
+        raise ProtectionError(f"These hosts cannot run the agent. {'. '.join(problems)}.")
+    for name, facts in hosts.items():
+        if facts["unreadable"]:
+            raise ProtectionError(f"Cannot inspect {name}: {facts['unreadable'][0]}")
+    if client.connection.namespace:
+        raise ProtectionError("A snapshot covers all namespaces. Unset VAULT_NAMESPACE, and use a root-level token.")
+    read_rpo(site.rpo, "vault_rpo")
+    health = read_health(client, use_token=False)
+    if not health.serving:
+        raise ProtectionError(health.problem or f"{health.url} is {health.state}.")
+    check_raft("take snapshots", health.url, health.storage_type)
+    access.check_permissions(client)
+
+
+def observe_cluster(site: Site, reader: Reader) -> Cluster:
+    """Return the facts, and point the reader to the leader. Raises CustodesError."""
+    client, notes = reader.admin, list[str]()
+    health = read_health(client, use_token=False)
+    peers = reader.read(read_peers) or []
+    nodes = find_nodes(client, site.nodes, notes, peers, _read_members(reader)) if site.nodes else {}
+    # A standby of OpenBao may answer a read with data from before the last write.
+    active = [node.url for node in nodes.values() if node.http_status == 200]
+    if active:
+        reader.admin = client.for_node(active[0])
+    elif not nodes:
+        reader.admin = client.for_leader()
+    seal_type = (health.seal or {}).get("type")
+    servers = (host.facts["server"] for host in site.nodes)
+    server = next((server for server in servers if seal_type in server.get("seals", {})), Server())
+    return Cluster(health, nodes, len(peers), server, reader.read(_read_audit_logs) or [], notes)
+
+
+def _read_members(reader: Reader) -> list[dict[str, Any]]:
+    """An old server lacks this path."""
+    with suppress(CustodesError):
+        return reader.read(read_members) or []
+    return []
+
+
+def _read_audit_logs(client: VaultClient) -> list[str]:
+    devices = client.request("GET", "sys/audit").get("data") or {}
+    paths = [str((device.get("options") or {}).get("file_path")) for device in devices.values()]
+    return sorted(path for path in paths if path.startswith("/"))
+
+
+def observe_protection(
+    site: Site, reader: Reader, cluster: Cluster, kit: Mapping[str, Any], stores: Sequence[Options]
+) -> Protection:
+    """Return the facts of the kit's logins and of the stores. Raises CustodesError."""
+    needs_pod_login = site.is_in_pods and "vault_snapshot_vault" not in site.settings
+    roles = [role for role in LOGINS if needs_pod_login or role != SNAPSHOT]
+    times = {role: access.read_login_time(reader.admin, role, kit.get(LOGINS[role])) for role in roles}
+    logins = {role: kit[LOGINS[role]] for role in roles if times[role] is not None}
+    escrow_stores = [*map(locate_escrow, stores), *list_escrow_stores(site, kit)]
+    return Protection(
+        logins=logins,
+        missing_roles=[role for role in roles if role not in logins],
+        logins_since=max(time or 0 for time in times.values()),
+        history=_read_history(site, cluster, stores[0]),
+        escrow=None if cluster.is_shamir else _find_escrow(reader, cluster, escrow_stores),
+        lacks_canary=RECOVERY in logins and not site.check_mode and _lacks_canary(reader.admin, logins[RECOVERY]),
+    )
+
+
+def list_escrow_stores(site: Site, kit: Mapping[str, Any]) -> list[Options]:
+    """Return vault_escrow_stores, or else those of the last run."""
+    stores = site.settings.get("vault_escrow_stores") or kit.get("vault_escrow_stores") or []
+    return [storage.for_recovery(storage.for_controller(store)) for store in stores]
+
+
+def _lacks_canary(admin: VaultClient, login: access.Login) -> bool:
+    with suppress(VaultAuthError), auth.session(admin.connection, login) as client:
+        return access.read_canary(client) is None
+    return False
+
+
+def _read_history(site: Site, cluster: Cluster, store: Options) -> History | None:
+    found: list[History] = []
+    if store["type"] == "filesystem":
+        found = [host.facts["directories"].get(store["path"], EMPTY) for host in site.agents]
+    else:
+        with suppress(CustodesError):
+            found = [read_history(open_store(store))]
+    if any(one["cluster_id"] not in ("", cluster.health.cluster_id) for one in found):
+        raise ProtectionError(
+            f"The newest snapshot in {storage.get_label(store)} belongs to another cluster, so a recovery could "
+            "restore the wrong one. If this cluster is a replacement, recover it. Otherwise, use another prefix."
+        )
+    if not found:
+        return None
+    newest = max(found, key=lambda one: one["newest_at"])
+    proven = max(found, key=lambda one: one["proven_at"])
+    return {**newest, "proven": proven["proven"], "proven_at": proven["proven_at"]}
+
+
+def _find_escrow(reader: Reader, cluster: Cluster, stores: Sequence[Options]) -> Fit | None:
+    escrows: list[Escrow] = []
+    for store in stores:
+        with suppress(CustodesError):
+            escrows += list_escrows(open_store(store), datetime.now(timezone.utc))
+    if not escrows:
+        return None
+    # The keys may have changed since the newest snapshot.
+    today = reader.read(read_present_keys) or get_passport({})
+    best = find_best(escrows, cluster.health.cluster_id, today)
+    return best[1] if best else None

@@ -1,0 +1,121 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide where the snapshots of a cluster with auto-unseal are restored. This sends no request."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from enum import Enum, auto
+
+from ..offline.node_options import SEAL_TYPES
+from ..offline.sandbox import NO_BUBBLEWRAP
+from .agent_settings import to_bool
+from .nodes import Host
+from .observation import Cluster
+from .site import Site
+from .storage import Options
+
+ON_NODES = "vault_protect_test_on_nodes"
+_TESTERS = "a host in the inventory group vault_restore_test"
+
+
+class Place(Enum):
+    """The kind of host that runs the restore test."""
+
+    TESTERS = auto()
+    NODES = auto()
+    NOWHERE = auto()
+
+
+@dataclass(frozen=True)
+class Placement:
+    """The hosts that get the restore test.
+
+    Attributes:
+        provers: those of `hosts` that can run it now. Of the nodes, only the first that has its sandbox does.
+        reason: why the place is NOWHERE.
+        notes: why a host does not get the test.
+    """
+
+    place: Place
+    hosts: Sequence[str] = ()
+    provers: Sequence[str] = ()
+    reason: str = ""
+    notes: Sequence[str] = field(default_factory=tuple)
+
+
+def choose_placement(site: Site, cluster: Cluster, store: Options, tester_problems: Mapping[str, str]) -> Placement:
+    """Return the placement. `tester_problems` has the reason why each tester cannot run the test, or ""."""
+    if site.testers:
+        usable = [name for name, problem in tester_problems.items() if not problem]
+        notes = _describe(tester_problems)
+        if not usable:
+            return Placement(Place.NOWHERE, reason="no host of the group vault_restore_test can run it", notes=notes)
+        return Placement(Place.TESTERS, usable, usable, notes=notes)
+    if reason := _find_cluster_obstacle(site, cluster, store):
+        return Placement(Place.NOWHERE, reason=reason)
+    agents = [host.name for host in site.agents]
+    problems = {host.name: _find_node_obstacle(host, cluster, store) for host in site.nodes if host.name in agents}
+    usable = [name for name, problem in problems.items() if not problem]
+    provers = [name for name in usable if cluster.has_one_node or not cluster.leads(name)]
+    if not provers:
+        reason = f"no standby node with the agent can run it, so it needs {_TESTERS}"
+        return Placement(Place.NOWHERE, reason=reason, notes=_describe(problems))
+    return Placement(Place.NODES, usable, provers, notes=_describe(problems))
+
+
+def find_tester_obstacle(host: Host, cluster: Cluster, node: Options, store: Options) -> str:
+    """Return why a tester with these options of the restored node cannot run the test, or ""."""
+    if cluster.is_shamir:
+        return "an unattended test cannot unseal a Shamir seal"
+    if not host.facts["has_program"] and "vault_binary" not in node:
+        return "it lacks the program vault or bao"
+    if "vault_restore_test_stores" in host.variables:
+        return ""
+    if store.get("type") == "filesystem" and store["path"] not in host.facts["directories"]:
+        return f"it lacks the directory {store['path']}"
+    return "it needs vault_restore_test_stores with age_identity" if store.get("age_recipients") else ""
+
+
+def _describe(problems: Mapping[str, str]) -> list[str]:
+    """Return one sentence for all hosts with the same problem."""
+    hosts: dict[str, list[str]] = {}
+    for name, problem in problems.items():
+        hosts.setdefault(problem, []).append(name)
+    return [f"The restore test is not scheduled on {', '.join(names)}: {one}." for one, names in hosts.items() if one]
+
+
+def _find_cluster_obstacle(site: Site, cluster: Cluster, store: Options) -> str:
+    if cluster.is_shamir:
+        return "an unattended test cannot unseal a Shamir seal"
+    if site.is_in_pods:
+        return f"for Vault in Kubernetes, it needs {_TESTERS}"
+    if not to_bool(site.settings.get(ON_NODES, True)):
+        return f"{ON_NODES} is false, so it needs {_TESTERS}"
+    if cluster.seal_type not in SEAL_TYPES:
+        return f"an isolated node cannot use the {cluster.seal_type} seal"
+    if store.get("age_recipients"):
+        return f"the nodes must not have the store's private age key, so it needs {_TESTERS}"
+    return ""
+
+
+def _find_node_obstacle(host: Host, cluster: Cluster, store: Options) -> str:
+    facts, server = host.facts, host.facts["server"]
+    installed = facts["configs"]["restore-test"]
+    if installed and "server" not in installed:
+        return "it already has a restore test with other settings"
+    if not server:
+        return "the server's process was not found (set vault_recovery_service)"
+    if server["is_in_container"]:
+        return "the server runs in a container, or its program has been replaced"
+    if cluster.seal_type not in server["seals"]:
+        return f"the {cluster.seal_type} seal was not found in the server's configuration"
+    # The installation adds that package.
+    if facts["sandbox_obstacle"] not in ("", NO_BUBBLEWRAP):
+        return facts["sandbox_obstacle"]
+    is_local = store["type"] == "filesystem" and store["path"] not in facts["shared_directories"]
+    if is_local and not cluster.has_one_node:
+        return f"a standby cannot read the leader's directory {store['path']}"
+    return ""

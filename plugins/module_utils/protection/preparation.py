@@ -1,0 +1,284 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Prepare protect_vault: observe and ask, decide, and only then create the objects in Vault."""
+
+from __future__ import annotations
+
+import platform
+import shutil
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import replace
+
+from ..base.errors import ProtectionError, VaultError
+from ..vault import approle
+from ..vault.client import VaultClient
+from ..vault.products import OPENBAO
+from . import access, agents, cronjob, proof, storage
+from .host_plans import HostPlanner, ask_test_node, describe_host_proof, describe_seal, list_servers
+from .kit_content import Content, Request
+from .names import AUTH_MOUNT, CANARY, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
+from .observation import (
+    LOGINS,
+    Cluster,
+    Protection,
+    Reader,
+    check_site,
+    list_escrow_stores,
+    observe_cluster,
+    observe_protection,
+)
+from .placement import choose_placement
+from .plan import POD_HEARTBEAT, Answers, Plan, ShareUse, find_source
+from .questions import Interview
+from .site import Site
+from .storage import Options
+from .store_choice import KIT_KEY, StoreChoice
+
+Logins = Mapping[str, access.Login]
+
+_PREVIOUS = "vault_protect_previous_auth"
+_PLACEHOLDER = {"auth_method": "approle", "role_id": "new", "secret_id": "new"}
+_SHARE_QUESTIONS = {
+    ShareUse.PROOF: "Unseal key shares, to prove the snapshot",
+    ShareUse.ESCROW: "Recovery key shares for an escrow snapshot, with which these shares can open this and every "
+    "later snapshot without the seal key",
+}
+
+
+class Preparation:
+    """One run.
+
+    Attributes:
+        interview: has the secrets that no message may show.
+        done: the changes so far.
+    """
+
+    def __init__(self, site: Site, client: VaultClient) -> None:
+        self.interview = Interview(site)
+        self.done: list[str] = []
+        self._site, self._reader = site, Reader(client, may_log_in=not site.check_mode)
+        self._tester_problems: dict[str, str] = {}
+
+    def run(self) -> Options:
+        """Return the result of the module vault_protection. Raises CustodesError."""
+        plan = self._ask_optional(self._observe())
+        logins = {**plan.protection.logins, **dict.fromkeys(plan.protection.missing_roles, _PLACEHOLDER)}
+        # This raises the errors of the roles' variables and of the kit, before anything is changed.
+        result = self._describe(plan, logins, plan.protection.logins_since)
+        self._site.say(plan.describe())
+        return result if self._site.check_mode else self._apply(plan)
+
+    def _observe(self) -> Plan:
+        site, reader = self._site, self._reader
+        check_site(site, reader.admin)
+        cluster = observe_cluster(site, reader)
+        recovery_role = site.settings.get("vault_snapshot_recovery_role", get_role_path(RECOVERY))
+        changes = access.plan_objects(reader.admin, recovery_role, follows=site.second.follows if site.second else None)
+        answers = self._ask_required(cluster)
+        protection = observe_protection(site, reader, cluster, answers.kit, answers.stores)
+        if protection.lacks_canary and access.WRITE_CANARY not in changes:
+            changes.append(access.WRITE_CANARY)
+        placement = choose_placement(site, cluster, answers.stores[0], self._tester_problems)
+        obstacle = self._find_controller_obstacle(cluster, protection, answers.stores[0]) if cluster.is_shamir else ""
+        return Plan(site, cluster, protection, answers, changes, placement, obstacle)
+
+    def _ask_required(self, cluster: Cluster) -> Answers:
+        site, interview = self._site, self.interview
+        password, kit = interview.open_kit(str(cluster.health.cluster_id))
+        choice = StoreChoice(site, interview, kit)
+        stores, image, test_nodes = choice.find(), "", {}
+        if site.is_in_pods:
+            question = "Image of the CronJob, with Python, hvac and boto3"
+            image = interview.require("vault_snapshot_kubernetes_image", question) or ""
+        for host in site.testers:
+            first_store = stores[0] if stores else {}
+            test_nodes[host.name], self._tester_problems[host.name] = ask_test_node(
+                interview, host, cluster, first_store
+            )
+        self._require_answers(is_enough_for_a_plan=bool(stores))
+        stores = [choice.check(store, cluster) for store in stores]
+        kit_key = choice.find_kit_key(stores)
+        self._require_answers(is_enough_for_a_plan=True)
+        return Answers(password, kit, stores, kit_key, test_nodes, image)
+
+    def _require_answers(self, *, is_enough_for_a_plan: bool) -> None:
+        unanswered = self.interview.unanswered
+        if not unanswered:
+            return
+        problem = f"There is no terminal for the questions. Set {'; '.join(unanswered)}."
+        if not (self._site.check_mode and is_enough_for_a_plan):
+            raise ProtectionError(problem)
+        self._site.say(problem)
+        unanswered.clear()
+
+    def _find_controller_obstacle(self, cluster: Cluster, protection: Protection, store: Options) -> str:
+        if protection.history is None:
+            return f"the controller needs its own access to {storage.get_label(store)}"
+        if store.get("age_recipients") and not store.get("age_identity"):
+            return "the controller needs age_identity in vault_store to decrypt the snapshot"
+        source = find_source(self._site, cluster)
+        return proof.find_obstacle(cluster.health.product, source.facts if source else None)
+
+    def _ask_optional(self, plan: Plan) -> Plan:
+        """Without a terminal, these questions count as skipped."""
+        site, answers = self._site, plan.answers
+        if site.check_mode:
+            return plan
+        sources = (site.settings, *(host.variables for host in site.agents))
+        has_decided = any("vault_snapshot_heartbeat" in variables for variables in sources)
+        if (site.agents or site.is_in_pods) and not plan.is_watched and not has_decided:
+            answers = replace(answers, heartbeat_url=self.interview.ask_heartbeat())
+        if question := _SHARE_QUESTIONS.get(plan.share_use):
+            answers = replace(answers, key_shares=self.interview.ask_key_shares(question, plan.cluster.threshold or 1))
+        return replace(plan, answers=answers)
+
+    def _apply(self, plan: Plan) -> Options:
+        site, reader = self._site, self._reader
+        for change in plan.changes:
+            access.apply(reader.admin, change)
+            self.done.append(change.text)
+        if plan.changes and not plan.cluster.peer_count:
+            # The backup's login exists now, and can read what the administrator may not.
+            cluster = observe_cluster(site, reader)
+            placement = choose_placement(site, cluster, plan.answers.stores[0], self._tester_problems)
+            plan = replace(plan, cluster=cluster, placement=placement)
+        logins = self._issue_logins(plan)
+        times = [access.read_login_time(reader.admin, role, login) or 0 for role, login in logins.items()]
+        return self._describe(plan, logins, max(times))
+
+    def _issue_logins(self, plan: Plan) -> Logins:
+        """Return all logins. The kit gets the new ones immediately, so that each has a holder if the run fails."""
+        admin, issued = self._reader.admin, dict[str, access.Login]()
+        try:
+            for role in plan.protection.missing_roles:
+                issued[role] = access.issue_login(admin, role)
+                self.interview.secrets.append(issued[role]["secret_id"])
+            logins = {**plan.protection.logins, **issued}
+            if issued:
+                self._save_logins(plan, logins)
+        except BaseException:
+            for role, login in issued.items():
+                with suppress(VaultError):
+                    approle.destroy_secret_id(admin, AUTH_MOUNT, role, login["secret_id"])
+            raise
+        self.done += [f"Issue a secret ID for the login {role}" for role in issued]
+        return logins
+
+    def _save_logins(self, plan: Plan, logins: Logins) -> None:
+        kit = self._describe_kit(plan, logins)
+        if plan.answers.kit:
+            # Until the agents have changed, the snapshots are where the existing kit says.
+            new = {name: value for name, value in kit["variables"].items() if name in (*LOGINS.values(), _PREVIOUS)}
+            kit["variables"] = {**plan.answers.kit, **new}
+        self._site.write_kit(plan.answers.password, kit)
+
+    @property
+    def _admin(self) -> Options:
+        """The options with which the controller reaches the leader and logs in."""
+        connection = self._reader.admin.connection
+        tls = {name: value for name in ("ca_cert", "tls_server_name") if (value := getattr(connection, name))}
+        return {**self._site.admin, **tls, "url": connection.url}
+
+    def _describe(self, plan: Plan, logins: Logins, logins_since: int) -> Options:
+        """Return the input of the hosts, of the proof, of the kit and of the assessment."""
+        site, answers = self._site, plan.answers
+        has_agents = all(map(agents.list_installed, site.agents))
+        job = self._describe_cronjob(plan, logins) if site.is_in_pods else {}
+        return {
+            "changed": plan.changes_vault or (site.check_mode and not has_agents),
+            # In check mode, no agent can be examined whose logins and files do not exist yet.
+            "continues": not site.check_mode or (has_agents and not plan.changes_vault),
+            "needs_snapshot": plan.needs_snapshot,
+            "hosts": HostPlanner(plan, self._admin, logins, logins_since).describe(),
+            "cronjob": job,
+            "proof": self._describe_proof(plan, logins[RESTORE_TEST], logins_since),
+            "host_proof": describe_host_proof(plan),
+            "kit": self._describe_kit(plan, logins),
+            "kit_directory": site.kit_directory,
+            "password": answers.password,
+            "connection": self._admin,
+            "stores": list(answers.stores),
+            "escrow_stores": list_escrow_stores(site, answers.kit),
+            "rpo": site.rpo,
+            "notes": [*plan.iter_notes(), *([job["next_step"]] if job else [])],
+        }
+
+    def _describe_cronjob(self, plan: Plan, logins: Logins) -> Options:
+        site, answers = self._site, plan.answers
+        settings = {**site.settings, "vault_snapshot_kubernetes_image": answers.image}
+        connection, heartbeat_url = self._reader.admin.connection, _get_pod_heartbeat(plan)
+        job = cronjob.plan_cronjob(settings, connection, answers.stores, logins.get(SNAPSHOT, {}), heartbeat_url)
+        job["variables"].update(vault_rpo=site.rpo, vault_product=plan.cluster.health.product or "vault")
+        agents.check_extra_variables(job["variables"], site.extra)
+        return job
+
+    @staticmethod
+    def _describe_proof(plan: Plan, login: access.Login, logins_since: int) -> Options:
+        """Return the request of `proof.prove`."""
+        source, name = plan.source, "bao" if plan.cluster.health.product == OPENBAO else "vault"
+        fits = source and source.facts["machine"] == f"{platform.system()} {platform.machine()}"
+        remote = source.facts["server"].get("program", "") if source and fits and not shutil.which(name) else ""
+        return {
+            "host": source.name if source else "localhost",
+            "store": plan.answers.stores[0],
+            "login": login,
+            "logins_since": logins_since,
+            "programs": [remote, name],
+            "key_shares": list(plan.answers.key_shares) if plan.share_use is ShareUse.PROOF else [],
+            "missing": plan.missing_for_proof,
+            "again": plan.proves_again,
+        }
+
+    def _describe_kit(self, plan: Plan, logins: Logins) -> Options:
+        """Return the options of vault_recovery_kit, without the path and the password. Raises CustodesError."""
+        site, health = self._site, plan.cluster.health
+        product = {"vault_product": health.product} if health.product else {}
+        variables = {**self._list_kit_stores(plan), **self._list_kit_access(plan, logins)}
+        kit: Options = {
+            "cluster_id": str(health.cluster_id),
+            "cluster_name": str(health.cluster_name),
+            "variables": {name: value for name, value in variables.items() if value},
+            "hosts": {name: {**server, **product} for name, server in list_servers(plan).items()},
+            "seal": plan.cluster.seal_type,
+            "url": site.admin["url"] if site.is_in_pods else "",
+            "audit_logs": list(plan.cluster.audit_logs),
+        }
+        Content(Request(**kit))
+        return kit
+
+    def _list_kit_stores(self, plan: Plan) -> Options:
+        site, answers = self._site, plan.answers
+        stores = [storage.merge(answers.stores[0], answers.kit_key), *answers.stores[1:]]
+        variables = {
+            "vault_recovery_store": list(map(storage.for_recovery, stores)),
+            "vault_escrow_stores": list_escrow_stores(site, answers.kit),
+            "vault_recovery_rpo": site.rpo,
+            KIT_KEY: answers.kit_key,
+        }
+        if site.is_in_pods:
+            # No host remembers the retention, the object lock and the heartbeat of a CronJob.
+            variables["vault_protect_store"] = [{**store, "age_identity": None} for store in stores]
+            variables[POD_HEARTBEAT] = _get_pod_heartbeat(plan)
+        return variables
+
+    def _list_kit_access(self, plan: Plan, logins: Logins) -> Options:
+        site, kit, connection = self._site, plan.answers.kit, self._reader.admin.connection
+        names = ("ca_cert", "tls_server_name", "resolve", "kubernetes")
+        previous = list(kit.get(_PREVIOUS, ()))
+        if RECOVERY in plan.protection.missing_roles and kit.get(LOGINS[RECOVERY]):
+            previous.append(kit[LOGINS[RECOVERY]])
+        failover_command = site.settings.get("vault_failover_command", kit.get("vault_failover_command"))
+        return {
+            **{f"vault_recovery_{name}": getattr(connection, name) for name in names},
+            **{LOGINS[role]: login for role, login in logins.items()},
+            _PREVIOUS: previous,
+            "vault_recovery_canaries": [CANARY],
+            "vault_secrets_node": describe_seal(plan.cluster, plan.cluster.server.get("seal_ca", "")),
+            "vault_failover_command": failover_command if site.second else None,
+        }
+
+
+def _get_pod_heartbeat(plan: Plan) -> str:
+    return plan.answers.heartbeat_url or plan.answers.kit.get(POD_HEARTBEAT, "")

@@ -1,0 +1,100 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Ask the user for what no variable and no earlier run says."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ..base.errors import CustodesError, ProtectionError
+from ..notify import heartbeat
+from ..vault.key_shares import parse_key_shares
+from .site import Site
+from .storage import Options
+
+KEY_SHARES = "vault_protect_key_shares"
+
+
+class Interview:
+    """The questions of one run.
+
+    Attributes:
+        secrets: the answers that no message may show.
+        unanswered: the variables that must replace the questions, if there is no terminal.
+    """
+
+    def __init__(self, site: Site) -> None:
+        self._site = site
+        self.secrets: list[Any] = []
+        self.unanswered: list[str] = []
+
+    def ask(self, question: str, variable: str = "", *, is_secret: bool = True) -> str | None:
+        """Return the answer, or None without a terminal. A question without a `variable` then counts as skipped."""
+        answer = self._site.ask(question, is_secret)
+        if answer is None:
+            self.unanswered += [variable] if variable else []
+            return None
+        if is_secret:
+            self.secrets.append(answer.strip())
+        return answer.strip()
+
+    def require(self, variable: str, question: str, *, is_secret: bool = False) -> Any:
+        """Return a variable, or else the answer. None without a terminal. Raises ProtectionError."""
+        value = self._site.settings.get(variable) or self.ask(question, variable, is_secret=is_secret)
+        if value == "":
+            raise ProtectionError(f"The answer is empty. Run this again, or set {variable}.")
+        return value
+
+    def ask_for(self, names: Sequence[str], subject: str, otherwise: str, variable: str) -> Options:
+        """Return the values of several secret options. An empty answer ends the questions."""
+        answers: Options = {}
+        for name in names:
+            hint = "" if answers else f". Leave it empty if {otherwise}"
+            if not (answer := self.ask(f"{name} {subject}{hint}", variable)):
+                break
+            answers[name] = answer
+        return answers
+
+    def open_kit(self, cluster_id: str) -> tuple[str, Mapping[str, Any]]:
+        """Return the password of the kit, and its variables if it exists. Raises CustodesError."""
+        site = self._site
+        exists = site.read_kit(None, cluster_id)["exists"]
+        if site.check_mode and not exists:
+            return "", {}
+        question = "Password of the recovery kit" if exists else "Choose a password for the recovery kit"
+        password = self.require("vault_kit_password", question, is_secret=True)
+        if password is None and exists:
+            raise ProtectionError("There is no terminal to ask for the password of the kit. Set vault_kit_password.")
+        if password is None:
+            return "", {}
+        is_new_answer = not exists and not site.settings.get("vault_kit_password")
+        if is_new_answer and self.ask("Repeat the password", "vault_kit_password") != password:
+            raise ProtectionError("The two passwords differ. Run this again.")
+        return str(password), site.read_kit(str(password), cluster_id)["variables"]
+
+    def ask_key_shares(self, purpose: str, threshold: int) -> list[str]:
+        """Return enough key shares, or none. Raises VaultConfigError for an invalid variable."""
+        shares = parse_key_shares(self._site.settings.get(KEY_SHARES), KEY_SHARES)
+        # The holders of the shares may take turns.
+        while KEY_SHARES not in self._site.settings and len(shares) < threshold:
+            answer = self.ask(f"{purpose} ({threshold - len(shares)} more). Leave it empty to skip")
+            if not answer:
+                break
+            try:
+                shares = parse_key_shares([*shares, *parse_key_shares(answer, "the answer")])
+            except CustodesError as error:
+                self._site.say(str(error))
+        self.secrets += shares
+        return shares if len(shares) >= threshold else []
+
+    def ask_heartbeat(self) -> str:
+        """Return a URL that has accepted a ping, or ""."""
+        question = "URL of a heartbeat service that notifies you if the backups stop. Leave it empty to skip"
+        while url := self.ask(question):
+            problem = heartbeat.ping({"url": url}, success=True)
+            if problem is None:
+                return url
+            self._site.say(problem.partition(" The job is not affected.")[0])
+        return ""

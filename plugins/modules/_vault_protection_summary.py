@@ -1,0 +1,65 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Documentation for the action plugin of the same name."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: _vault_protection_summary
+short_description: Write the recovery kit, and show what protect_vault has achieved
+description:
+  - This module is private to the playbook C(protect_vault), and can change in any release.
+  - It ends with an assessment, and fails if a restore test or an escrow snapshot has failed.
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.attributes
+attributes:
+  action:
+    support: full
+    description: An action plugin with the same name runs on the controller.
+  check_mode:
+    support: full
+  diff_mode:
+    support: none
+  idempotent:
+    support: full
+options:
+  results:
+    description: Beginning of the names under which the earlier tasks have registered their results.
+    type: str
+    required: true
+  directory:
+    description: Directory for the page and the JSON of the assessment.
+    type: str
+    required: true
+  cluster_region:
+    description: As in M(custodes.security_dr.vault_assessment_info).
+    type: str
+    default: ""
+  seal_region:
+    description: As in M(custodes.security_dr.vault_assessment_info).
+    type: str
+    default: ""
+  sites:
+    description: With two sites, the result of M(custodes.security_dr.vault_active_site).
+    type: dict
+    default: {}
+"""
+
+EXAMPLES = r"""
+- name: Write the kit
+  custodes.security_dr._vault_protection_summary:
+    results: __vault_protect
+    directory: .
+"""
+
+RETURN = r"""
+files:
+  description: Paths of the assessment's page and JSON.
+  returned: success
+  type: list
+  elements: str
+  sample: [/home/me/vault-assessment.html, /home/me/vault-assessment.json]
+"""

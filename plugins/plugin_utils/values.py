@@ -1,0 +1,42 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read Ansible's variables in an action, and keep their secrets out of its messages."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import (
+    Redactor,
+    list_values,
+    mask_values,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC
+
+
+def to_plain(value: Any) -> Any:
+    """Return a variable with Python's own types. This also renders its templates and decrypts it."""
+    if isinstance(value, Mapping):
+        return {str(name): to_plain(item) for name, item in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [to_plain(item) for item in value]
+    return value if value is None or isinstance(value, (bool, int, float)) else "".join(str(value))
+
+
+def read_set(variables: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
+    """Return those of these variables of a host that have a value."""
+    return {name: value for name in names if name in variables and (value := to_plain(variables[name])) is not None}
+
+
+def list_login_secrets(login: Mapping[str, Any]) -> list[Any]:
+    """Return the secrets among the options of a login."""
+    return [login.get(name) for name, spec in AUTH_SPEC.items() if spec.get("no_log")]
+
+
+def hide(message: str, options: Mapping[str, Any], secrets: list[Any]) -> str:
+    """Return the message without the `secrets`, and without those that are recognized in `options`."""
+    # Masking a very short answer would garble the message, and show where the answer occurs in it.
+    values = [value for value in list_values(secrets) if len(value) >= 8]
+    return str(mask_values(Redactor(options).text(message), values))

@@ -1,0 +1,111 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test how the variables of the roles become the work of a host."""
+
+from __future__ import annotations
+
+import json
+from datetime import UTC, datetime
+
+import pytest
+import yaml
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Deployed, derive_plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
+    agent_settings,
+    restore_test_settings,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host_plans import choose_provers
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
+from tools.checkout import ROOT
+
+FACTS = {"configs": {}, "timeout": "", "credentials": {}, "addresses": ["192.0.2.7"]}
+VARIABLES = {"vault_api_addr": "https://192.0.2.7:8200", "vault_snapshot_admin": {"token": "admin-token"}}
+
+
+def build_job(**variables):
+    agent = Agent("a", {**VARIABLES, **variables}, FACTS)
+    return agent.build_job("role", "agent-secret", checks_login=True, is_requested=False)
+
+
+@pytest.mark.parametrize("given", [{}, {"vault_rpo": "30m", "vault_snapshot_name": "eu", "vault_product": "openbao"}])
+def test_the_defaults_are_those_of_the_role(given):
+    loader, role = DataLoader(), ROOT / "roles/vault_snapshot"
+    variables = {
+        **loader.load_from_file(str(role / "defaults/main.yml"), trusted_as_template=True),
+        **given,
+        "__vault_snapshot_plan": vars(derive_plan(given.get("vault_rpo"), datetime.now(UTC))),
+    }
+    private = loader.load_from_file(str(role / "vars/main.yml"), trusted_as_template=True)
+    expected = {**agent_settings.list_defaults(given, Deployed())}
+    expected.pop("vault_snapshot_name")
+    rendered = Templar(loader, {**private, **variables}).template({name: variables[name] for name in expected})
+    assert to_plain(rendered) == expected
+
+
+def test_the_defaults_of_the_restore_test_are_those_of_the_role():
+    defaults = yaml.safe_load((ROOT / "roles/vault_restore_test/defaults/main.yml").read_text())
+    assert defaults == restore_test_settings.DEFAULTS
+
+
+def test_the_units_follow_the_objective_and_have_no_secret():
+    job = build_job(vault_rpo="30m")
+    timer, service = (job["units"][f"custodes-snapshot.{kind}"].splitlines() for kind in ("timer", "service"))
+    assert {"OnCalendar=*-*-* *:00/15:00 UTC", "RandomizedDelaySec=0"} <= set(timer)
+    assert "ReadWritePaths=-/var/lib/prometheus" in service
+    assert "agent-secret" not in json.dumps([job["units"], job["config"]])
+    assert "admin-token" not in json.dumps(job)
+
+
+def test_hosts_that_are_planned_together_get_the_same_retention():
+    agent = Agent("a", {**VARIABLES, "vault_rpo": "30m"}, FACTS, planned_at=86400)
+    assert agent.plan.destinations[0]["retention"]["keep_before"] == "1970-01-02T00:00:00Z"
+
+
+@pytest.mark.parametrize(
+    ("variables", "networks"),
+    [({}, ["192.0.2.7"]), ({"vault_api_addr": "https://a:8200"}, []), ({"vault_snapshot_only_on_leader": "no"}, [])],
+)
+def test_a_secret_id_is_bound_only_to_an_address_that_vault_certainly_sees(variables, networks):
+    assert Agent("a", {**VARIABLES, **variables}, FACTS).access.secret_id_cidrs == networks
+
+
+@pytest.mark.parametrize(
+    ("variables", "named"),
+    [
+        ({"vault_api_addr": "https://me:sesame@a"}, "credentials"),
+        ({"vault_snapshot_admin": {}}, "vault_snapshot_admin"),
+        ({"vault_snapshot_name": "../x"}, "vault_snapshot_name"),
+        ({"vault_snapshot_timeout": "soon"}, "vault_snapshot_timeout"),
+        ({"vault_snapshot_heartbeat": "https://sesame"}, "vault_snapshot_heartbeat"),
+    ],
+)
+def test_an_invalid_variable_is_named_without_its_value(variables, named):
+    with pytest.raises(ConfigError, match=named) as raised:
+        build_job(**variables)
+    assert "sesame" not in str(raised.value)
+
+
+def test_only_a_node_gets_the_limits_that_protect_its_server():
+    on_tester, on_node = (
+        restore_test_settings.describe_units(variables, "").format_all()["custodes-restore-test.service"]
+        for variables in ({}, {restore_test_settings.SERVER: {}})
+    )
+    assert [word in on_node and word not in on_tester for word in ("CPUQuota=", "--if-due")] == [True, True]
+    assert "MemoryMax=50%" in on_node
+
+
+def test_another_node_proves_the_snapshot_if_one_has_no_sandbox_and_the_summary_says_why():
+    assert choose_provers({"provers": ["b", "c", "d"], "needs_all": False}, {"b": "no bubblewrap"}) == ["c"]
+    unproven, proven = {"text": "Not proven.", "has_failed": False}, {"text": "Proven.", "has_failed": False}
+    escrow = {"text": "Wrong shares.", "has_failed": True}
+    summary = summarize(
+        unproven, {"b": {"sandbox_obstacle": "no bubblewrap"}}, {"c": {"proof": proven, "escrow": escrow}}
+    )
+    assert (summary.lines[:2], summary.failures) == (["Proven.", "Wrong shares."], ["Wrong shares."])
+    assert "on b: no bubblewrap" in summary.lines[2]
