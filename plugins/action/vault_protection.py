@@ -12,12 +12,11 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ansible.errors import AnsibleError, AnsiblePromptInterrupt, AnsiblePromptNoninteractive
+from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.secret_prompt import FinalLineBreak
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, VaultCipher, build_request
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
@@ -26,7 +25,6 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import History
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host_plans import list_stores
@@ -42,6 +40,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,
@@ -156,7 +155,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         admin, extra, check_mode = _read_admin(settings, nodes), options["extra"], self._task.check_mode
         if second:
             admin["url"] = second.choose_url(admin["url"])
-        ways = (_ask, Display().display, open_kit, save_kit)
+        ways = (ask, Display().display, open_kit, save_kit)
         return Site(settings, admin, *ways, nodes, agent_hosts, testers, extra, check_mode, second)
 
     def read_history(self, directory: str) -> History | None:
@@ -217,16 +216,6 @@ def _read_admin(settings: Mapping[str, Any], nodes: list[Host]) -> dict[str, Any
             "The inventory group vault has no hosts. Select the inventory with -i, or set vault_recovery_kubernetes."
         )
     return {**options, "url": options.get("url") or nodes[0].configured_address}
-
-
-def _ask(question: str, is_secret: bool) -> str | None:
-    prompt = f"{question}{' (input is hidden)' if is_secret else ''}:"
-    try:
-        return decode_text(Display().prompt_until(prompt, private=is_secret, complete_input=FinalLineBreak()))
-    except AnsiblePromptNoninteractive:
-        return None
-    except AnsiblePromptInterrupt:
-        raise ProtectionError("The prompt was interrupted.") from None
 
 
 def _hide(message: str, options: Mapping[str, Any], secrets: list[Any]) -> str:

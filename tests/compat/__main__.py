@@ -28,7 +28,7 @@ SERVERS = {
     "openbao-2.7": OPENBAO_2_7,
 }
 PATTERNS = ("test_recover_*.py", "test_quorum.py", "test_vault_restore.py", "test_snapshot_backup.py", "test_escrow.py")
-SUITES = ("restores", "upgrades", "dependencies", "rollout", "kills")
+SUITES = ("restores", "proofs", "upgrades", "dependencies", "rollout", "kills")
 """Test files in this directory. They choose their own servers."""
 REPEATED = ("vault-2.0", "openbao-2.7")
 """The rows that also run test_repeated_recoveries.py."""

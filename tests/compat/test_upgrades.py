@@ -71,6 +71,12 @@ def test_install_upgrade_and_recover(tmp_path: Path, product: str) -> None:
         old_version = first.seal_status["version"]
 
         site.variables["vault_server_binary"] = "/srv/new"
+        if product == "openbao":
+            first.write("sys/auth/staff", type="ldap")
+            refused = site.run("deploy_vault", rc=2, vault_server_auth=login).flat_output
+            assert ("auth/staff/ (ldap)" in refused, "prove_vault" in refused) == (True, True)
+            assert old_version in site.hosts.run("vault-1", "bao", "version")
+            first.sys.disable_auth_method("staff")
         with keep_reading(clients) as reads:
             site.run("deploy_vault", vault_server_auth=login, vault_server_upgrade_snapshot_directory=str(tmp_path))
         [new_version] = {client.seal_status["version"] for client in clients}

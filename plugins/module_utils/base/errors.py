@@ -287,3 +287,11 @@ class BaselineDamaged(DetectionError):  # noqa: N818
 
 class BaselineTooNew(DetectionError):  # noqa: N818
     """A later release has written the baseline."""
+
+
+class NodeStartError(RestoredNodeError):
+    """The empty node does not start with its seal, so the snapshot was not tried."""
+
+
+class DeadMountError(CustodesError):
+    """The plugin of a mount does not run, or would not run after a change."""

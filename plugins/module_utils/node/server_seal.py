@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any
@@ -76,3 +77,17 @@ def _format_body(body: Mapping[str, Any]) -> str:
         for name, value in body.items()
     ]
     return "\n".join(["{", *lines, "}"])
+
+
+def list_stanza_kinds(server: ServerProcess) -> list[str]:
+    """Return the stanzas that need a built-in backend, such as ``service_registration consul``."""
+    kinds: list[str] = []
+    with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
+        for text in read_files(server.arguments):
+            for keyword in ("storage", "ha_storage", "service_registration"):
+                if text.lstrip().startswith("{"):
+                    names = list(merge_block(load_json(text).get(keyword)))
+                else:
+                    names = re.findall(rf'(?m)^\s*{keyword}\s+"?(\w+)', text)
+                kinds += [f"{keyword} {name}" for name in names]
+    return kinds

@@ -20,12 +20,13 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timezone
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Union
 
 from ..backup.download import SNAPSHOT_API
 from ..backup.fetch import FetchResult, fetch
-from ..base.errors import ContentError, CustodesError, RestoredNodeError, VaultAuthError, VaultError
+from ..base.errors import ContentError, CustodesError, NodeStartError, RestoredNodeError, VaultAuthError, VaultError
 from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
 from ..snapshot.archive import SnapshotInfo
@@ -60,11 +61,16 @@ _HOPELESS = rf"{_DAMAGED_TABLE}|failed to unseal core|post-unseal setup failed"
 
 
 class Restored(NamedTuple):
-    """A running node: a client that is logged in, the snapshot, and the duration of each step in seconds."""
+    """A running node: a client, the snapshot, and the duration of each step in seconds.
+
+    The client is logged in if the options have a login or key shares. `restart` takes a program and the seconds to
+    wait for it, and runs it on the node's data. It raises RestoredNodeError.
+    """
 
     client: VaultClient
     snapshot: FetchResult
     seconds: dict[str, float]
+    restart: Callable[[str, float], None]
 
 
 class EphemeralNode:
@@ -201,9 +207,7 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
     if info is None:
         raise RestoredNodeError(f"{snapshot.path} was not verified.")
     seal_type = _check_seal(info, options, snapshot.copy.entry.name)
-    binary = choose_binary(options, manifest)
-    if not (path := shutil.which(binary)):
-        raise RestoredNodeError(f"Cannot find {binary}. Nothing was started. Install it, or set vault_binary.")
+    binary = find_program(choose_binary(options, manifest))
     check_resources(directory, info.state_size)
     seal = options.get_seal(info.passport, environ)
     paths = [*options.read_only_paths, *list_needed_paths(seal, options.extra_config)]
@@ -218,7 +222,7 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
         node = _RestoredNode(sandbox, directory, options)
         seconds: dict[str, float] = {}
         steps: dict[str, Callable[[], None]] = {
-            "start": lambda: node.start(stack, os.path.realpath(path), seal, info.passport),
+            "start": lambda: node.start(stack, binary, seal, info.passport),
             "restore": lambda: node.restore(snapshot.path, info.index),
             "unseal": lambda: node.unseal(seal_type),
             "log in": node.log_in,
@@ -228,15 +232,21 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
             try:
                 run()
             except CustodesError as error:
-                raise node.explain(
-                    f"Cannot use {snapshot.copy.entry.name}: the step '{step}' failed: {error}"
-                ) from error
+                failure = node.explain(f"Cannot use {snapshot.copy.entry.name}: the step '{step}' failed: {error}")
+                raise (NodeStartError(str(failure)) if step == "start" else failure) from error
             seconds[step] = round(time.monotonic() - started, 1)
         # The copy would enforce the rate limits of its origin. The login may lack the permission to remove them.
         for quota in info.passport["quotas"]:
             with suppress(VaultError):
                 node.client.request("DELETE", f"sys/quotas/rate-limit/{quota}")
-        yield Restored(node.client, snapshot, seconds)
+        yield Restored(node.client, snapshot, seconds, partial(node.restart, seal))
+
+
+def find_program(name: str) -> str:
+    """Return the real path of a server's program. Raises RestoredNodeError."""
+    if not (path := shutil.which(name)):
+        raise RestoredNodeError(f"Cannot find {name}. Nothing was started. Install it, or set vault_binary.")
+    return os.path.realpath(path)
 
 
 def choose_binary(options: NodeOptions, manifest: Manifest) -> str:
@@ -268,6 +278,7 @@ def _check_seal(info: SnapshotInfo, options: NodeOptions, name: str) -> str:
 
 class _RestoredNode(EphemeralNode):
     _log_bytes = 2**20
+    _is_restarted = False
 
     def __init__(self, sandbox: Union[Sandbox, NoSandbox], directory: Path, options: NodeOptions) -> None:
         super().__init__(directory, options.restore_timeout, sandbox.create_socket)
@@ -286,9 +297,9 @@ class _RestoredNode(EphemeralNode):
             raise
         return connection
 
-    def start(self, stack: ExitStack, binary: str, seal: Seal, passport: Passport) -> None:
-        options, seal_type = self._options, passport["seal_type"]
-        home, timeout = self._sandbox.home, f"{self.timeout:.0f}s"
+    def _run(self, binary: str, seal: Seal) -> None:
+        options = self._options
+        home, timeout = self._sandbox.home, f"{options.restore_timeout:.0f}s"
         listener = {
             "tls_disable": True,
             "proxy_protocol_behavior": "use_always",
@@ -303,11 +314,27 @@ class _RestoredNode(EphemeralNode):
             self._launch(command, env=inherited, pass_fds=handles)
         except OSError as error:
             raise RestoredNodeError(f"Cannot run {command[0]}: {explain(error)}.") from error
-        stack.callback(self.kill)
         self._wait("respond", lambda: self._read_health().reachable)
+
+    def restart(self, seal: Seal, program: str, timeout: float) -> None:
+        # In a sandbox, SIGTERM reaches only bubblewrap. Raft survives a kill.
+        self.kill()
+        remove_file(self._log)
+        self.timeout, self._is_restarted = timeout, True
+        try:
+            self._run(find_program(program), seal)
+            if seal.type == "shamir":
+                self.unseal(seal.type)
+            self.wait_active()
+        except CustodesError as error:
+            raise self.explain(str(error)) from error
+
+    def start(self, stack: ExitStack, binary: str, seal: Seal, passport: Passport) -> None:
+        stack.callback(self.kill)
+        self._run(binary, seal)
         # After the restore, the server still expects the number of key shares with which it was initialized.
         keys = operator.initialize(self._admin, passport["shares"] or 1, passport["threshold"] or 1)
-        if seal_type == "shamir":
+        if seal.type == "shamir":
             operator.unseal(self._admin, keys["unseal_keys_b64"])
         self._admin.token = keys["root_token"]
         self.wait_active()
@@ -352,7 +379,8 @@ class _RestoredNode(EphemeralNode):
                         f"the snapshot, must not have expired, and must accept the address {CLIENT_ADDRESS}. To log in "
                         f"without an AppRole, use key shares. The response was: {error.__cause__ or error}"
                     ) from error
-        self.client.token = generate_root(self._admin, options.key_shares)
+        if options.key_shares:
+            self.client.token = generate_root(self._admin, options.key_shares)
         return None
 
     def _read_health(self) -> NodeHealth:
@@ -363,7 +391,8 @@ class _RestoredNode(EphemeralNode):
 
     def _is_hopeless(self) -> bool:
         # The server would repeat such a failed attempt forever.
-        return bool(re.search(_HOPELESS, self._read_log().partition("applying snapshot")[2]))
+        log = self._read_log()
+        return bool(re.search(_HOPELESS, log if self._is_restarted else log.partition("applying snapshot")[2]))
 
     def explain(self, message: str) -> RestoredNodeError:
         """Return the error for a failed step, with the end of the log, which is removed with the node."""

@@ -42,6 +42,7 @@ from ..stores.options import parse_stores
 from ..vault.secrets import check_secret
 from . import secrets_compare, secrets_objects
 from .local_server import LocalServer
+from .mount_check import check_mounts
 from .node import Restored, download, restored_node
 from .node_options import NODE_SPEC, NodeOptions
 from .workspace import workspace
@@ -224,7 +225,9 @@ def _check_content(node: Restored, canaries: Sequence[str], warnings: list[str])
                 problems.append(f"The manifest lists mounts that the snapshot lacks: {', '.join(sorted(missing))}.")
     else:
         warnings.append("The mounts were not compared, because the manifest does not list them.")
-    if problems:
+    mounts = check_mounts(node)
+    warnings += mounts.warnings
+    if problems := [*problems, *mounts.problems]:
         raise RestoredNodeError(f"The snapshot was restored, but it failed a check. {' '.join(problems)}")
 
 

@@ -54,7 +54,7 @@ def workspace(parent: Path, *, is_scheduled: bool = False) -> Iterator[Path]:
             lock = open_file(parent / "node.lock", os.O_RDWR | os.O_CREAT, own=True)
             stack.callback(os.close, lock)
             _acquire(lock, parent, is_scheduled=is_scheduled)
-            _remove(directory)
+            remove_directory(directory)
             make_directory(directory)
         except OSError as error:
             raise FileError(
@@ -122,7 +122,7 @@ def _remove_at_end(stack: ExitStack, directory: Path) -> None:
     """Remove the directory when `stack` ends, also after SIGTERM or SIGHUP. Neither signal interrupts the removal."""
     for number in _EXIT_SIGNALS:
         stack.callback(signal.signal, number, signal.signal(number, _exit_on_signal))
-    stack.callback(_remove, directory)
+    stack.callback(remove_directory, directory)
     for number in _EXIT_SIGNALS:
         stack.callback(signal.signal, number, signal.SIG_IGN)
 
@@ -133,7 +133,8 @@ def _exit_on_signal(number: int, _frame: object) -> None:
     raise SystemExit(128 + number)
 
 
-def _remove(directory: Path) -> None:
+def remove_directory(directory: Path) -> None:
+    """Remove the files of a node. Raises FileError."""
     try:
         for parent, names, _files in os.walk(directory) if os.geteuid() else ():
             for path in (os.path.join(parent, name) for name in names):

@@ -17,6 +17,7 @@ from .assessment_cluster import observe_cluster
 from .assessment_estate import Estate, Verdict
 from .assessment_facts import Regions
 from .assessment_findings import list_findings
+from .assessment_proof import add_proof
 from .assessment_sites import observe_sites
 from .assessment_stores import observe_stores
 
@@ -62,7 +63,10 @@ def conclude(estate: Estate) -> dict[str, Any]:
             "problem": cluster.problem,
         },
         "stores": [store.label for store in estate.stores],
-        "disasters": [{"id": name, "title": title, **_describe(judge(estate))} for name, title, judge in DISASTERS],
+        "disasters": [
+            {"id": name, "title": title, **_describe(add_proof(estate, name, judge(estate)))}
+            for name, title, judge in DISASTERS
+        ],
         "findings": [asdict(finding) for finding in list_findings(estate)],
     }
 

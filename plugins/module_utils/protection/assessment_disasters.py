@@ -30,9 +30,9 @@ def lose_node(estate: Estate) -> Verdict:
     """Return the outcome of the loss of any one voter."""
     storage, voters = estate.cluster.storage, estate.cluster.voters
     if storage in ("file", "inmem"):
-        return Verdict(FAILS, ALL, f"The storage '{storage}' allows only one node.", estate.migration)
+        return Verdict(FAILS, ALL, f"The storage '{storage}' allows only one node. {estate.migration}")
     if estate.has_other_storage:
-        return Verdict(UNKNOWN, UNKNOWN, f"This depends on the storage '{storage}'.", estate.migration)
+        return Verdict(UNKNOWN, UNKNOWN, f"This depends on the storage '{storage}'. {estate.migration}")
     if isinstance(voters, Unknown):
         return estate.unknown(voters)
     total, healthy = len(voters.hosts), len(voters.hosts) - len(voters.unhealthy)
@@ -201,7 +201,7 @@ def lose_seal_key(estate: Estate) -> Verdict:
         return replace(verdict, why=f"On nodes without a seal: {verdict.why}")
     why = f"Recovery key shares cannot replace the key of the {cluster.seal} seal."
     if estate.has_other_storage:
-        return Verdict(FAILS, ALL, f"{why} An escrow snapshot needs Raft.", estate.migration)
+        return Verdict(FAILS, ALL, f"{why} An escrow snapshot needs Raft. {estate.migration}")
     if not estate.stores:
         return Verdict(UNKNOWN, UNKNOWN, f"{why} No store was given to find an escrow snapshot.", fixes.assess())
     for store in estate.stores:
@@ -282,10 +282,10 @@ def _find_recovery_login(estate: Estate, snapshot: Snapshot) -> Login | Unknown:
 def _judge_stores(estate: Estate, judge: Judge) -> Verdict:
     """Return the verdict of the best store."""
     if estate.cluster.storage == "inmem":
-        return Verdict(FAILS, ALL, "The data exists only in memory.", estate.migration)
+        return Verdict(FAILS, ALL, f"The data exists only in memory. {estate.migration}")
     if estate.has_other_storage:
         why = f"The storage '{estate.cluster.storage}' has no Raft snapshots, and its own backups are not checked."
-        return Verdict(UNKNOWN, UNKNOWN, why, estate.migration)
+        return Verdict(UNKNOWN, UNKNOWN, f"{why} {estate.migration}")
     if not estate.stores:
         return Verdict(UNKNOWN, UNKNOWN, "No store was given, so no snapshot was checked.", estate.fixes.assess())
     verdicts = []

@@ -106,8 +106,10 @@ class Estate:
 
     @property
     def migration(self) -> str:
-        """The command that migrates the storage."""
-        return self.fixes.cli("operator migrate -config=MIGRATION.hcl")
+        """The advice for another storage than Raft. A bare ``operator migrate`` can destroy the data."""
+        if self.cluster.storage == "postgresql":
+            return "Back it up with PostgreSQL's own tools, and test that restore."
+        return "To move to Raft, follow the runbook docs/runbooks/disasters/storage-to-raft.md."
 
     def unknown(self, cause: Unknown, context: str = "", fix: str = "") -> Verdict:
         """Return the verdict for a fact that is not known. A missing permission has a fix of its own."""

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from ..backup.last_proof import LastProof
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import Passport
 
@@ -222,6 +223,7 @@ class Backups:
         options: the options of the store that a command line may show.
         rejected: the reasons why newer snapshots do not count.
         shares_account: whether the bucket is in the AWS account of the seal key.
+        last_proof: the result of prove_vault.
     """
 
     label: str
@@ -231,3 +233,4 @@ class Backups:
     lock: Lock | Unknown = field(default_factory=Lock)
     region: str = ""
     shares_account: bool = False
+    last_proof: LastProof | None = None

@@ -39,7 +39,7 @@ def _check_cluster(estate: Estate) -> Iterator[Finding]:
     cluster = estate.cluster
     if estate.has_other_storage:
         message = f"The storage is '{cluster.storage}'. Snapshots and recoveries need Raft."
-        yield Finding("not_raft", message, estate.migration)
+        yield Finding("not_raft", f"{message} {estate.migration}")
     if not isinstance(cluster.voters, Unknown) and len(set(cluster.voters.hosts)) < len(cluster.voters.hosts):
         yield Finding("shared_host", "Several voters have the same host, and would be lost together.")
     yield from _check_sites(estate)

@@ -20,7 +20,7 @@ from .assessment_places import PORTABLE_SEALS, Places
 
 COLLECTION = "custodes.security_dr"
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}
-PLACEHOLDER = re.compile(r"\b(?:BUCKET|NEW_NODE|PROFILE|(?:STORE|CLUSTER|SEAL)_REGION|SEAL\.yml|MIGRATION\.hcl)\b")
+PLACEHOLDER = re.compile(r"\b(?:BUCKET|NEW_NODE|PROFILE|(?:STORE|CLUSTER|SEAL)_REGION|SEAL\.yml)\b")
 """The words that stand for a value that the assessment was not given."""
 _SCHEMES = {"s3": "s3", "gcs": "gs", "azure": "az"}
 

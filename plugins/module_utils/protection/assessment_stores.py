@@ -18,6 +18,7 @@ from ..backup.clusters import read_keys
 from ..backup.escrows import locate_escrow
 from ..backup.fetch import FetchResult, preview
 from ..backup.inventory import take_inventory
+from ..backup.last_proof import read_last_proof
 from ..backup.restore_tests import PASSED, read_restore_test
 from ..base.errors import CustodesError, FileError, MixedClustersError, RefusedError, S3Error, SnapshotError
 from ..base.times import parse_time
@@ -120,7 +121,8 @@ def _observe(options: Mapping[str, Any], now: float) -> _Observed:
     snapshot = _describe(found)
     if isinstance(snapshot, Unknown):
         return without(snapshot)
-    return _Observed(observe_lock(Backups(store.label, shown, snapshot, rejected), store, options), found)
+    backups = Backups(store.label, shown, snapshot, rejected, last_proof=read_last_proof(store))
+    return _Observed(observe_lock(backups, store, options), found)
 
 
 def _find_unread(store: Store, now: datetime) -> Unknown | None:

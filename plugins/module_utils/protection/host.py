@@ -25,7 +25,7 @@ from ..node.agent_jobs import SECRET_ID
 from ..node.own_addresses import list_own_addresses
 from ..node.server_config import read_options
 from ..node.server_process import find_data_directory, find_server_unit
-from ..node.server_seal import get_program, read_audit_config, read_plugin_config, read_seals
+from ..node.server_seal import get_program, list_stanza_kinds, read_audit_config, read_plugin_config, read_seals
 from ..offline.sandbox import find_obstacle
 from ..stores import open_store
 from ..stores.options import parse_stores
@@ -47,6 +47,7 @@ class Server(TypedDict, total=False):
         seals: the public options of each seal, by its type.
         seal_ca: the certificates with which a transit seal verifies its cluster.
         plugin_config, audit_config: parts of the server's configuration, as HCL.
+        stanzas: see `list_stanza_kinds`.
         is_in_container: whether the paths of the server mean other files on this host.
     """
 
@@ -60,6 +61,7 @@ class Server(TypedDict, total=False):
     seal_ca: str
     plugin_config: str
     audit_config: str
+    stanzas: list[str]
     is_in_container: bool
 
 
@@ -212,5 +214,6 @@ def _inspect_server(run: Run, service: str | None, port: int) -> Server:
         "seal_ca": select_certificates("".join(certificates)),
         "plugin_config": read_plugin_config(process),
         "audit_config": read_audit_config(process),
+        "stanzas": list_stanza_kinds(process),
         "is_in_container": not is_same_program,
     }

@@ -53,6 +53,7 @@ ENTRY_POINTS = (
     EntryPoint("recover_vault_quorum", "Most nodes are lost", "-e vault_quorum_lost=HOST,HOST", "vault-quorum-lost.md"),
     EntryPoint("recover_vault_secrets", "A secret was deleted", "-e vault_secrets_paths=secret/app/db"),
     EntryPoint("review_lost_window", "After a recovery, list what it has lost", "", "lost-window.md"),
+    EntryPoint("prove_vault", "Prove this kit and the key shares, without touching the cluster"),
     EntryPoint("list_vault_snapshots", "List the snapshots, which also tests the password and the store"),
 )
 SITE_ENTRY_POINTS = (

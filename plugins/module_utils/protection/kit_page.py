@@ -44,7 +44,7 @@ For an older snapshot, add `-e vault_recovery_snapshot=previous`.
 
 {commands}
 The kit's login to Vault {login}. A playbook asks for a token before it writes to a running cluster.
-{store_key}Single secrets also need bubblewrap and the `vault` or `bao` program on this machine, and key shares.
+{store_key}The proof and single secrets also need bubblewrap and `vault` or `bao` on this machine, and key shares.
 If the first node is down, add `-e vault_kit_url=https://NODE:8200` for single secrets and the lost window.
 
 {audit}

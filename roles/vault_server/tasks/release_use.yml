@@ -26,6 +26,13 @@
     get_checksum: false
   register: __vault_server_previous_link
 
+- name: Check the mounts before another release is activated
+  ansible.builtin.include_tasks: check_mounts.yml
+  vars:
+    __vault_server_next_version: >-
+      {{ __vault_server_version.stdout | default(__vault_server_archive | urlsplit('path') | basename) | regex_search('[0-9]+[.][0-9.]+') or '0' }}
+  when: __vault_server_has_data and __vault_server_previous_link.stat.lnk_target | default('') != __vault_server_release_file
+
 - name: Link the program to the release
   ansible.builtin.file:
     path: "{{ __vault_server_program }}"

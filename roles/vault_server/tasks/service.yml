@@ -96,6 +96,20 @@
     # A Shamir unseal can complete a join, so join.yml does it for one node at a time.
     - not (__vault_server_must_join and vault_server_seal_type == 'shamir')
 
+- name: Check the mounts before a package that was upgraded without this role is started
+  when: vault_server_install_method == 'package' and __vault_server_outdated and not ansible_check_mode
+  block:
+    - name: Read the version of the installed package
+      ansible.builtin.command:
+        argv: ["{{ __vault_server_program }}", version]
+      changed_when: false
+      register: __vault_server_packaged
+
+    - name: Check the mounts against the installed package
+      ansible.builtin.include_tasks: check_mounts.yml
+      vars:
+        __vault_server_next_version: "{{ __vault_server_packaged.stdout | regex_search('[0-9]+[.][0-9.]+') or '0' }}"
+
 - name: Take a snapshot before an upgrade
   ansible.builtin.include_tasks: upgrade_snapshot.yml
   when:

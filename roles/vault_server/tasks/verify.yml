@@ -34,3 +34,7 @@
         msg: >-
           {{ __vault_server_batch | map(attribute='inventory_hostname') | zip(__vault_server_now.nodes | map(attribute='state'))
           | map('join', ' is ') | list }}
+
+- name: Check the mounts after a restart
+  ansible.builtin.include_tasks: check_mounts.yml
+  when: inventory_hostname == __vault_server_batch | selectattr('__vault_server_outdated') | map(attribute='inventory_hostname') | first | default('')

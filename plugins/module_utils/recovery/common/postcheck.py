@@ -18,7 +18,7 @@ from ...vault.client import VaultClient
 from ...vault.cluster import read_cluster
 from ...vault.cluster_name import list_stale_names
 from ...vault.consistency import avoid_standby_reads
-from ...vault.failures import NO_BACKEND
+from ...vault.dead_mounts import is_dead
 from ...vault.health import read_health
 from ...vault.operator import format_errors
 from ...vault.products import OPENBAO
@@ -28,7 +28,6 @@ from ...vault.survey import Survey
 MAX_LEASE_LOOKUPS = 100
 """Maximum number of leases per path to check for expiry. Each lease needs one request."""
 
-_CORE_MOUNTS = frozenset({"system", "cubbyhole", "identity", "token"})
 _UNSEAL = "Run 'bao namespace unseal NAME' with the key shares of the namespace."
 
 
@@ -140,20 +139,15 @@ class Postcheck:
         return [mount for mount in recorded["mounts"] if mount["type"] != "database"]
 
     def _check_mount(self, mount: Mapping[str, Any]) -> None:
-        # Vault reports running_sha256 even for a missing plugin, so test the mount with a help request instead. That
-        # request needs no permission and has no effect.
         try:
-            if mount["type"] not in _CORE_MOUNTS:
-                self._survey.read(mount["path"], help="1")
-        except VaultApiError as error:
-            if NO_BACKEND in str(error):
+            if is_dead(self._survey, mount):
                 self.problems.append(
                     f"The mount {mount['path']} is unavailable, because its plugin {mount['type']} is not running. "
                     "Install the plugin on every node, and reload the plugin. Do not disable the mount: that deletes "
                     "its data."
                 )
-            elif error.status >= 500:
-                self.problems.append(f"The mount {mount['path']} fails: {hide_credentials(format_errors(error))}")
+        except VaultApiError as error:
+            self.problems.append(f"The mount {mount['path']} fails: {hide_credentials(format_errors(error))}")
 
     def _check_connections(self, mount: str) -> None:
         for name in self._survey.keys(f"{mount}config"):

@@ -20,7 +20,9 @@ from ...snapshot.key_check import shares_match
 from ...snapshot.manifest import known_dependencies
 from ...snapshot.passport import Passport, get_passport, secret_leases
 from ...vault.client import VaultClient
+from ...vault.dead_mounts import format_mounts, predict_dead
 from ...vault.key_shares import describe_invalid
+from ...vault.products import detect_product
 from ..report.diagnosis import audit_target, explain_key_shares
 from ..report.summary import RUNBOOK, duration
 
@@ -62,12 +64,16 @@ def assess(
     hosts = {result["item"]: result for result in node_checks if not result.get("skipped")}
     if len(node_checks) < len(nodes):
         hosts["the other nodes" if hosts else "the nodes"] = {"msg": "not in the inventory"}
-    clocks = {}
+    clocks, servers = {}, set()
     for node in nodes:
         with suppress(VaultUnreachableError):
-            if node_time := sanitize(node.status("sys/health")[1].get("server_time_utc"), int):
+            health = node.status("sys/health")[1]
+            if node_time := sanitize(health.get("server_time_utc"), int):
                 clocks[node.connection.url] = round(node_time - time.time())
+            version = sanitize(health.get("version"), str)
+            servers.add((detect_product(version, health) or "", version))
     risks = [*find_risks(snapshot, hosts, clocks, time.time()), *check_key_shares(snapshot, key_shares)]
+    risks += [risk for server in sorted(servers) for risk in check_built_in_plugins(snapshot, *server)]
     return [risk for risk in risks if not (restored and risk.kind == "leases")]
 
 
@@ -110,6 +116,17 @@ def summarize(risks: Sequence[Risk], accepted: Sequence[str]) -> dict[str, Any]:
         "notes": [escape_line(risk.message) for risk in risks if risk not in stopping],
         "problem": problem if stopping else "",
     }
+
+
+def check_built_in_plugins(snapshot: ChosenSnapshot, product: str, version: str) -> Iterator[Risk]:
+    """Yield a risk if this server lacks the plugin of a mount in the manifest."""
+    mounts = known_dependencies(snapshot.get("manifest") or {})["mounts"]
+    if dead := predict_dead(mounts, product, version):
+        yield Risk(
+            "plugins",
+            f"{product} {version} lacks the built-in plugins of {shorten_output(format_mounts(dead))}. These mounts "
+            "will be listed, but will not work, and the previous server may not run on the data afterward.",
+        )
 
 
 def check_key_shares(snapshot: ChosenSnapshot, key_shares: Sequence[str]) -> Iterator[Risk]:

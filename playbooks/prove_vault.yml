@@ -1,0 +1,45 @@
+---
+# Prove on isolated nodes that the kit and the key shares would recover the cluster. Changes nothing in the cluster.
+#
+#   cd vault-kit
+#   ansible-playbook prove-vault.yml
+#   ansible-playbook prove-vault.yml -e vault_binary=/path/to/the/next/version
+#
+# The controller needs bubblewrap, and the cluster's present program as `vault` or `bao`. See docs/guides/proof.md.
+#
+# vault_binary  Another server program. The playbook then compares the snapshot under both programs.
+# vault_key_shares, vault_proof_token  Answers to the questions, for a run without a terminal.
+# vault_proof_directory  Directory for vault-proof.html and vault-proof.json. Default: the working directory.
+# vault_store  Snapshot store, for a run without a kit.
+#
+# The kit sets the other variables, which are those of recover_vault and recover_vault_secrets.
+
+- name: Check the selection, and read the configuration of the servers
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_any_host_in: [localhost]
+
+    - name: Read the kinds of stanzas, which the new program must know
+      custodes.security_dr.vault_protection_host_info:
+        service: "{{ vault_recovery_service | default(omit, true) }}"
+      become: true
+      register: __vault_proof_inspection
+      # Without this result, the report says that the configuration was not tested.
+      ignore_errors: true
+      ignore_unreachable: true
+      when: hostvars['localhost'].vault_binary is defined and 'vault' in group_names
+
+- name: Prove the recovery
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Restore the newest snapshot on isolated nodes
+      custodes.security_dr._vault_proof:
+        servers: "{{ groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='__vault_proof_inspection.host.server', default={}) }}"

@@ -1,0 +1,140 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run prove_vault on the controller. The checks are in module_utils/offline/proof."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from dataclasses import fields, replace
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrows import locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_values, mask_values
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof import report
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import find_failure, prove
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import find_key_shares
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
+    hide,
+    list_login_secrets,
+    read_set,
+    to_plain,
+)
+
+SPEC: dict[str, dict[str, Any]] = {"servers": {"type": "list", "elements": "dict", "default": []}}
+_VARIABLES = (
+    *("vault_store", "vault_recovery_store", "vault_escrow_stores", "vault_recovery_auth", "vault_recovery_canaries"),
+    *("vault_recovery_age_identity", "vault_secrets_node", "vault_key_shares", "vault_binary"),
+    *("vault_proof_token", "vault_proof_directory"),
+)
+_COLORS = {"passed": "green", "aborted": "yellow", "failed": "red"}
+_SEAL_SECRETS = {"current_key_id": "current_key", "address": "token"}
+"""The secret that a kit lacks, by an option that only a static or a transit seal has."""
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        servers = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1]["servers"])
+        variables: dict[str, Any] = {}
+        secrets: list[Any] = []
+        try:
+            variables = read_set((task_vars or {})["hostvars"]["localhost"], _VARIABLES)
+            request = _build_request(variables, servers)
+            secrets = [
+                request.key_shares,
+                request.token,
+                request.node.seal_credentials,
+                list_login_secrets(request.login),
+            ]
+            Display().display("Restoring the newest snapshot on isolated nodes.")
+            record = prove(request, os.environ, stores_result=not self._task.check_mode)
+            record = mask_values(record, [value for value in list_values(secrets) if len(value) >= 8])
+            files = self._show(record, Path(controller_path(variables.get("vault_proof_directory") or ".")))
+        except (CustodesError, AnsibleError, ValueError) as error:
+            return {"failed": True, "msg": hide(str(error), variables, secrets)}
+        failure = find_failure(record)
+        return {"changed": False, "files": files, **({"failed": True, "msg": failure} if failure else {})}
+
+    def _show(self, record: dict[str, Any], directory: Path) -> list[str]:
+        for line, style in report.format_lines(record):
+            Display().display(line, color=_COLORS.get(style))
+        if self._task.check_mode:
+            return []
+        files = [str(file) for file in report.write_files(record, directory)]
+        Display().display(f"Page: {files[0]}\nJSON: {files[1]}")
+        return files
+
+
+def _build_request(variables: Mapping[str, Any], servers: Sequence[Mapping[str, Any]]) -> Request:
+    name = "vault_recovery_store" if variables.get("vault_recovery_store") else "vault_store"
+    stores = read_stores(variables.get(name, []), name, controller=True)
+    if not stores:
+        raise ConfigError("Cannot prove a snapshot: run this in a recovery kit, or set vault_store.")
+    escrow_stores = read_stores(variables.get("vault_escrow_stores", []), "vault_escrow_stores", controller=True)
+    _add_age_key([*stores, *escrow_stores], variables.get("vault_recovery_age_identity"))
+    node = _read_node(variables.get("vault_secrets_node", {}))
+    shares = find_key_shares(variables["vault_key_shares"]) if "vault_key_shares" in variables else _ask_key_shares()
+    program, token = str(variables.get("vault_binary", "")), variables.get("vault_proof_token", "")
+    if program and not shares and not token:
+        token = ask("Without key shares, the comparison needs an administrator's token from before the snapshot", True)
+    canaries = variables.get("vault_recovery_canaries", [])
+    return Request(
+        stores=[*map(open_store, stores)],
+        escrow_stores=[*map(open_store, (*map(locate_escrow, stores), *escrow_stores))],
+        node=node,
+        login=variables.get("vault_recovery_auth", {}),
+        canaries=[canaries] if isinstance(canaries, str) else canaries,
+        key_shares=shares,
+        new_program=controller_path(program) if "/" in program else program,
+        token=(token or "").strip(),
+        stanzas=next((server["stanzas"] for server in servers if server.get("stanzas")), None),
+    )
+
+
+def _add_age_key(stores: Sequence[dict[str, Any]], given: str | None) -> None:
+    if locked := [store for store in stores if store.get("age_recipients") and not store.get("age_identity")]:
+        identity = given or ask("Private age key of the store", True)
+        for store in locked:
+            store["age_identity"] = identity
+
+
+def _read_node(options: Mapping[str, Any]) -> NodeOptions:
+    """The proof logs in as a recovery does, so it ignores the node's own login."""
+    ignored = ("key_shares", "namespace", "restored_role_id", "restored_secret_id")
+    names = {one.name for one in fields(NodeOptions)}.difference(ignored)
+    node = NodeOptions(**{name: value for name, value in clean_secrets(options).items() if name in names and value})
+    node = replace(node, restore_timeout=parse_duration(node.restore_timeout))
+    missing = [secret for option, secret in _SEAL_SECRETS.items() if option in node.seal_options]
+    if missing and not node.seal_credentials and missing[0] not in node.seal_options:
+        answer = ask(f"{missing[0]} of the seal, which the kit lacks. Leave it empty to test only the escrow", True)
+        return replace(node, seal_credentials={missing[0]: answer.strip()} if answer else {})
+    return node
+
+
+def _ask_key_shares() -> list[str]:
+    shares: list[str] = []
+    while answer := ask(
+        f"Key share {len(shares) + 1}. Enter every share that you want to check, and then nothing", True
+    ):
+        shares += find_key_shares(answer)
+    return shares

@@ -1,0 +1,14 @@
+---
+# With __vault_server_next_version, this runs before the change. Without it, this tests the running version.
+- name: Check that no mount loses its plugin
+  custodes.security_dr._vault_mounts_info:
+    nodes: "{{ __vault_server_nodes }}"
+    product: "{{ __vault_server_traits.title }}"
+    version: "{{ __vault_server_next_version | default(omit) }}"
+  module_defaults:
+    group/custodes.security_dr.vault: "{{ __vault_server_connection | combine(vault_server_auth) }}"
+  delegate_to: localhost
+  become: false
+  vars:
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  when: not vault_server_accept_dead_mounts | bool

@@ -1,0 +1,149 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Prove each change of the server, then make it for real, and compare the outcome with the verdict."""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+import textwrap
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.dead_mounts import list_lacking
+from lab import Lab
+from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT_1_19, VAULT_2_0, binary, identify
+from lab.playbook import ROOT
+from lab.processes import LabError
+from lab.proof import furnished_world, list_dead, run_proof
+
+DIRECTORIES = ["auth/my-ldap/", "auth/my-radius/", "my-ldap/"]
+OF_VAULT = sorted([*DIRECTORIES, "agent-registry/", "auth/my-aws/", "my-aws/"])
+
+
+@pytest.fixture
+def lab():
+    with Lab() as running:
+        yield running
+
+
+def switch(cluster, program):
+    cluster.stop()
+    cluster.server = identify(binary(program))
+    cluster.configure(disable_mlock=cluster.server.product == "Vault" or None)
+    cluster.nodes[0].command = [str(cluster.server.path), *cluster.nodes[0].command[1:]]
+
+
+def start(cluster):
+    cluster.start()
+    cluster.unseal_all()
+    return cluster.wait_active(30)
+
+
+def works(cluster):
+    try:
+        return "my-kv/" in start(cluster).client(cluster.root_token).read("sys/mounts")["data"]
+    except LabError:
+        return False
+
+
+def prove(world, program):
+    request = {"login": world.login, "key_shares": world.shares, "new_program": str(binary(program))}
+    return run_proof(world.lab, world.cluster, world.store, world.directory, stanzas=["storage raft"], **request)[0]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "dead", "other_breaks"),
+    [
+        (VAULT_1_19, VAULT_2_0, [], []),
+        (OPENBAO, OPENBAO_2_7, DIRECTORIES, []),
+        (VAULT_2_0, OPENBAO_2_7, OF_VAULT, ["mssql"]),
+    ],
+    ids=["vault", "openbao", "vault-to-openbao"],
+)
+def test_the_verdict_is_what_happens(lab, tmp_path, old, new, dead, other_breaks):
+    with furnished_world(lab, old, tmp_path) as world:
+        upgrade, cluster = prove(world, new)["upgrade"], world.cluster
+        print(json.dumps(upgrade, indent=2))
+        assert (upgrade["verdict"], upgrade["dead_mounts"]) == ("breaks" if dead else "safe", dead)
+        others = upgrade["breaks"][1:]
+        assert len(others) == len(other_breaks)
+        assert all(word in text for word, text in zip(other_breaks, others, strict=True))
+        catalog = cluster.client().read("sys/plugins/catalog")["data"]
+
+        switch(cluster, new)
+        assert list_dead(start(cluster), cluster.root_token) == dead
+        remaining = cluster.client().read("sys/plugins/catalog")["data"]
+        kinds = {"auth": "auth/", "secret": ""}
+        removed = {start + name for kind, start in kinds.items() for name in {*catalog[kind]} - {*remaining[kind]}}
+        before = identify(binary(old))
+        predicted = list_lacking(cluster.server.product, cluster.server.version) - list_lacking(
+            before.product, before.version
+        )
+        assert predicted - {"agent_registry"} == removed
+
+        switch(cluster, old)
+        assert works(cluster) is upgrade["old_program_works"]
+
+
+def test_a_seal_that_the_new_program_lacks_breaks_it_and_the_escrow_shows_the_rest(lab, tmp_path):
+    with furnished_world(lab, OPENBAO, tmp_path, awskms=True) as world:
+        world.cluster.client().write("sys/namespaces/team")
+        world.cluster.client().write("team/sys/auth/ldap", type="ldap")
+        world.escrowed()
+        world.backed_up()
+        upgrade = prove(world, OPENBAO_2_7)["upgrade"]
+    assert "awskms seal" in upgrade["breaks"][0]
+    assert upgrade["dead_mounts"] == [*DIRECTORIES, "team/auth/ldap/"]
+
+
+def test_the_runbook_moves_vault_to_openbao_and_keeps_the_way_back(lab, tmp_path):
+    with furnished_world(lab, VAULT_2_0, tmp_path) as world:
+        cluster = world.cluster
+        world.save("stopped")
+        switch(cluster, OPENBAO_2_7)
+        assert world.recover(world.store, world.login, allow_other_product=True)
+        assert "OpenBao 2.7.2 lacks the built-in plugins of" in " ".join(world.outcome.output.split())
+        reported = json.dumps(world.outcome.record)
+        assert [path for path in OF_VAULT if f"The mount {path} is unavailable" in reported] == OF_VAULT
+        assert world.is_readable()
+        switch(cluster, VAULT_2_0)
+        world.rewind("stopped")
+        assert (world.is_readable(), list_dead(cluster.leader(), cluster.root_token)) == (True, [])
+
+
+@pytest.mark.parametrize(
+    ("old", "kind", "new"),
+    [(VAULT_2_0, "file", VAULT_2_0), (OPENBAO, "file", OPENBAO_2_7), (OPENBAO_2_7, "pebbledb", OPENBAO_2_7)],
+    ids=["vault", "openbao", "pebbledb"],
+)
+def test_the_runbook_moves_a_server_to_raft(lab, tmp_path, monkeypatch, old, kind, new):
+    monkeypatch.setenv("VAULT_BIN", str(binary(old)))
+    cluster = lab.cluster("single", nodes=1, awskms=False, start=False)
+    node, source, dest = cluster.nodes[0], tmp_path / "data", tmp_path / "raft"
+    source.mkdir()
+    cluster.configure(storage={kind: {"path": str(source)}})
+    cluster.start()
+    keys = node.client().sys.initialize(1, 1)
+    cluster.keys, cluster.threshold, cluster.root_token = keys["keys"], 1, keys["root_token"]
+    start(cluster).client(cluster.root_token).write("sys/mounts/my-kv", type="kv")
+    cluster.client().write("my-kv/app", value="kept")
+    switch(cluster, new)
+
+    text = (ROOT / "docs/runbooks/disasters/storage-to-raft.md").read_text()
+    text = text.replace("/vault/data", str(source)).replace("/vault/raft", str(dest)).replace('"file"', f'"{kind}"')
+    text = text.replace("vault-0.vault-internal:8201", f"127.0.0.1:{node.cluster_port}")
+    config, script = (textwrap.dedent(re.findall(rf"(?s)```{name}\n(.*?)```", text)[0]) for name in ("hcl", "sh"))
+
+    def migrate(content):
+        (tmp_path / "migrate.hcl").write_text(content)
+        commands = f"rm -rf {dest}\n{script.replace('vault operator', f'{cluster.server.path} operator')}"
+        return subprocess.run(["sh", "-ec", commands], cwd=tmp_path, check=False).returncode
+
+    assert migrate(config.replace(str(source), f"{source}-mistyped")) != 0
+    assert migrate(config) == 0, (tmp_path / "migrate.log").read_text()
+    cluster.configure(storage={"raft": {"path": str(dest), "node_id": "vault-0"}})
+    for _start in range(2):
+        assert start(cluster).client(cluster.root_token).read("my-kv/app")["data"] == {"value": "kept"}
+        cluster.stop()
