@@ -124,6 +124,6 @@ def test_the_playbook_names_the_mounts_that_openbao_2_7_breaks(with_ldap, tmp_pa
 def test_the_restore_test_fails_if_its_program_lacks_a_plugin(with_ldap, tmp_path):
     options = node_options(with_ldap.lab, with_ldap.cluster, tmp_path / "work")
     node = NodeOptions(**{**options, "vault_binary": str(binary(OPENBAO_2_7)), "key_shares": with_ldap.shares})
-    settings = restore_test.Settings([open_store(with_ldap.store)], node, [CANARY], 50, tmp_path / "state", None)
+    settings = restore_test.Settings([open_store(with_ldap.store)], node, [CANARY], 50, tmp_path / "report", None)
     report = restore_test.run(settings, {})
     assert (report["result"], "auth/my-ldap/ (ldap)" in report["problem"]) == ("failed", True)

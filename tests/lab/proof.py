@@ -56,7 +56,7 @@ def furnish(client):
 
 def _write_secret(client):
     with suppress(hvac.exceptions.InvalidRequest):
-        return client.write("my-kv/data/app/db", data={"password": VALUE})
+        return client.write_data("my-kv/data/app/db", data={"data": {"password": VALUE}})
     return None
 
 
