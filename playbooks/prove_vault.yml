@@ -1,9 +1,8 @@
 ---
 # Prove on isolated nodes that the kit and the key shares would recover the cluster. Changes nothing in the cluster.
 #
-#   cd vault-kit
-#   ansible-playbook prove-vault.yml
-#   ansible-playbook prove-vault.yml -e vault_binary=/path/to/the/next/version
+#   cd vault-kit && ansible-playbook prove-vault.yml -e vault_binary=/path/to/the/next/version
+#   ansible-playbook custodes.security_dr.prove_vault -e vault_store=s3://BUCKET/prod
 #
 # The controller needs bubblewrap, and the cluster's present program as `vault` or `bao`. See docs/guides/proof.md.
 #

@@ -133,8 +133,6 @@ def _read_node(options: Mapping[str, Any]) -> NodeOptions:
 
 def _ask_key_shares() -> list[str]:
     shares: list[str] = []
-    while answer := ask(
-        f"Key share {len(shares) + 1}. Enter every share that you want to check, and then nothing", True
-    ):
+    while answer := ask(f"Key share {len(shares) + 1}. Leave it empty after the last share", True):
         shares += find_key_shares(answer)
     return shares

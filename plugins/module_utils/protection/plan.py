@@ -158,6 +158,8 @@ class Plan:
         labels = [storage.get_label(store) for store in stores]
         where = ", ".join(host.name for host in site.agents) or "a CronJob"
         yield f"Take snapshots on {where} into {', '.join(labels)} {self._describe_schedule()}"
+        if self.answers.heartbeat_url:
+            yield "Call the heartbeat URL after each backup. It has just accepted a test call"
         dropped = {label for host in site.agents for label in host.facts["added_stores"]} - set(labels)
         yield from (f"Stop writing to {label}, whose snapshots stay" for label in sorted(dropped))
         yield from site.second.describe(stores, site.agents) if site.second else ()

@@ -42,8 +42,8 @@ _PREVIOUS = "vault_protect_previous_auth"
 _PLACEHOLDER = {"auth_method": "approle", "role_id": "new", "secret_id": "new"}
 _SHARE_QUESTIONS = {
     ShareUse.PROOF: "Unseal key shares, to prove the snapshot",
-    ShareUse.ESCROW: "Recovery key shares for an escrow snapshot, with which these shares can open this and every "
-    "later snapshot without the seal key",
+    ShareUse.ESCROW: "An escrow snapshot lets the recovery key shares open every later snapshot without the seal "
+    "key. Recovery key shares",
 }
 
 

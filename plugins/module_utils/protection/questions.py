@@ -79,7 +79,7 @@ class Interview:
         shares = parse_key_shares(self._site.settings.get(KEY_SHARES), KEY_SHARES)
         # The holders of the shares may take turns.
         while KEY_SHARES not in self._site.settings and len(shares) < threshold:
-            answer = self.ask(f"{purpose} ({threshold - len(shares)} more). Leave it empty to skip")
+            answer = self.ask(f"{purpose} ({len(shares)} of {threshold} entered). Leave it empty to skip")
             if not answer:
                 break
             try:

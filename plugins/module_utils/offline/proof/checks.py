@@ -14,7 +14,7 @@ TITLES = {
     RESTORE: "The newest snapshot restores",
     LOGIN: "The kit's login works",
     SECRET: "A secret can be read back",
-    ESCROW: "The escrow opens it without the KMS",
+    ESCROW: "The escrow replaces a lost KMS",
 }
 
 

@@ -140,7 +140,11 @@ def _read_fields(cluster: Cluster, collection: Collection, name: str) -> Fields:
     if collection.kind == objects.KV2:
         # A deleted version has no data.
         return {"value": _digest((cluster.read(f"{collection.path}data/{name}") or {}).get("data"))}
-    return {key: _digest(value) for key, value in (cluster.describe(collection, name) or {}).items()}
+    state = cluster.describe(collection, name) or {}
+    if isinstance(state.get("keys"), dict):
+        # The products describe the versions of a transit key differently.
+        state["keys"] = sorted(state["keys"])
+    return {key: _digest(value) for key, value in state.items()}
 
 
 def _digest(value: Any) -> bytes:

@@ -31,6 +31,10 @@ from .checks import ESCROW, FAILED, LOGIN, NOT_TESTED, PROVEN, RESTORE, SECRET, 
 from .content import find_secret
 from .shares import Shares, check_shares
 
+_NO_SEAL = (
+    "An empty node does not start with the cluster's seal, so the snapshot was not tried. The node uses the cloud "
+    "credentials in your environment, such as AWS_ACCESS_KEY_ID, or seal_credentials in vault_secrets_node."
+)
 _OFFLINE_METHODS = ("approle", "token", "userpass")
 """The auth methods that need no other system."""
 
@@ -81,8 +85,7 @@ class Rehearsal:
             with self._bench.restore(subject) as node:
                 return self._use(node, subject)
         except NodeStartError as error:
-            advice = "" if subject.is_shamir else " Give this machine access to the seal's key, to test this too."
-            return Check(NOT_TESTED, f"{error}{advice}")
+            return Check(NOT_TESTED, str(error) if subject.is_shamir else f"{_NO_SEAL} {error}")
         except CustodesError as error:
             return Check(FAILED, str(error))
 
@@ -96,13 +99,13 @@ class Rehearsal:
         if node.client.token and SECRET not in self.checks:
             self.checks[SECRET] = _read_secret(node.client)
         self.restorable.append(subject)
-        seconds = f"in {sum(node.seconds.values()):.0f} s"
+        seconds = f"and unsealed in {sum(node.seconds.values()):.0f} s"
         if not (client := node.client if node.client.token else kit).token:
-            return Check(PROVEN, f"It was restored and unsealed {seconds}. Without a login, no mount was tested.")
+            return Check(PROVEN, f"The snapshot was restored {seconds}. Without a login, no mount was tested.")
         mounts = check_mounts(node._replace(client=client))
         if mounts.problems:
             return Check(FAILED, " ".join(mounts.problems))
-        return Check(PROVEN, " ".join([f"It was restored and unsealed {seconds}.", *mounts.warnings]))
+        return Check(PROVEN, " ".join([f"The snapshot was restored {seconds}.", *mounts.warnings]))
 
     def _log_in(self, client: VaultClient) -> Check:
         login = self._request.login
@@ -158,7 +161,7 @@ class Rehearsal:
         snapshot, path = self._subject.snapshot, self._bench.directory / "combined.snap"
         info = combine(snapshot.path, snapshot.to_dict()["sha256"], keys, path)
         check = self._restore(Subject(replace(snapshot, path=path, info=info), quorum))
-        return check._replace(detail=f"With {name}, and no KMS in reach: {check.detail}")
+        return check._replace(detail=f"{check.detail} The node had no KMS, only {name}.")
 
 
 def _generates_root(client: VaultClient, shares: Sequence[str]) -> bool:

@@ -38,6 +38,8 @@ def format_lines(record: Record) -> Iterator[tuple[str, str]]:
     if not (upgrade := record["upgrade"]):
         return
     yield escape_line(f"From {upgrade['from']} to {upgrade['to']}: {upgrade['verdict']}"), STYLES[upgrade["verdict"]]
+    if counts := [f"{one['kind']}: {one['total']}" for one in upgrade["compared"]]:
+        yield _wrap(f"Compared {', '.join(counts)}.", ""), ""
     for title, items in (("What breaks:", upgrade["breaks"]), ("Not tested:", upgrade["not_tested"])):
         if items:
             yield "\n".join([title, *(_wrap(item, "  - ") for item in items)]), ""

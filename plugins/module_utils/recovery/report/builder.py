@@ -136,7 +136,8 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
     if (journal.get("snapshot") or {}).get("escrow"):
         node_problems.append(
             "The cluster has a Shamir seal now, and needs the recovery key shares at every restart. To return to a "
-            "KMS, follow the runbook vault-kms-lost.md."
+            "KMS, follow the runbook vault-kms-lost.md. Delete the folder downloads beside the record, because the "
+            "shares unseal the snapshot in it."
         )
     node_problems += (journal.get("failover") or {}).get("actions", ())
     return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]
