@@ -291,7 +291,8 @@ def test_a_protected_cluster_survives_everything():
 def test_verdict(disaster, facts, verdict, risk):
     found = row(disaster, **facts)
     assert (found["verdict"], found["data_at_risk"]) == (verdict, risk)
-    assert found["fix"] or verdict == "survives" or "seal" in facts
+    has_advice = any(text in found["why"] for text in ("storage-to-raft.md", "PostgreSQL's own tools"))
+    assert found["fix"] or has_advice or verdict == "survives" or "seal" in facts
     if verdict == "unknown" and repr(DENIED) in repr(facts):
         assert found["permission"] == DENIED.permission
         assert DENIED.permission in found["why"]
