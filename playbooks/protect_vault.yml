@@ -32,8 +32,8 @@
     __vault_protect_hosts:
       nodes: "{{ __vault_protect_groups | map('extract', groups) | flatten }}"
       agents: >-
-        {{ q('ansible.builtin.inventory_hostnames', [hostvars['localhost'].vault_snapshot_hosts | default(__vault_protect_groups)] | flatten | join(',') or '!all')
-        if __vault_protect_groups else [] }}
+        {{ q('ansible.builtin.inventory_hostnames', [hostvars['localhost'].vault_snapshot_hosts | default(__vault_protect_groups)] | flatten
+        | join(',') or '!all') if __vault_protect_groups else [] }}
       testers: "{{ groups['vault_restore_test'] | default([]) }}"
   tasks:
     - name: Check the selected hosts and tags

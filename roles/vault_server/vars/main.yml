@@ -77,8 +77,6 @@ __vault_server_connection:
   ca_cert: "{{ vault_server_ca_cert | default(omit, true) }}"
   namespace: ""
 
-__vault_server_has_data: "{{ __vault_server_data.results | default([]) | selectattr('stat.exists') | list | length > 0 }}"
-
 # Existing configuration. It may have been written by another tool.
 __vault_server_old_text: "{{ __vault_server_old.files[0].content | default('') | b64decode }}"
 __vault_server_old_id: >-
