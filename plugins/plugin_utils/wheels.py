@@ -25,7 +25,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths im
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import Python, normalize_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host_plans import HostPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.storage import Options
-from packaging.requirements import Requirement
 
 _LOCKS = Path(__file__).parents[2] / "roles" / "vault_snapshot" / "files"
 _DEFAULT_LOCK = "requirements.lock"
@@ -79,6 +78,8 @@ def list_missing(python: Python, *, needs_optional: bool) -> list[str]:
 
 def _read_lock(file: Path, python: Python) -> Iterator[tuple[str, str, str]]:
     """Yield the name, the version and the hashes of each package. pip would apply the markers to the controller."""
+    from packaging.requirements import Requirement  # noqa: PLC0415 - ansible-test lacks this dependency of Ansible
+
     host = {
         "python_full_version": python["version"],
         "python_version": ".".join(python["version"].split(".")[:2]),
