@@ -176,7 +176,9 @@ def kill_the_module(options: dict[str, Any], number: signal.Signals) -> None:
     write_private(arguments, json.dumps({"ANSIBLE_MODULE_ARGS": options}).encode())
     name = "ansible_collections.custodes.security_dr.plugins.modules.vault_escrow_snapshot"
     with subprocess.Popen([sys.executable, "-m", name, arguments], stdout=subprocess.DEVNULL) as module:
-        wait_for("an ephemeral node runs", lambda: bool(find_vault_pids(options["work_directory"])))
+        # Until its server runs, bubblewrap does not end with a killed parent.
+        work = Path(options["work_directory"])
+        wait_for("an ephemeral node has started", lambda: any(map(_read, work.glob("*/*/server.log"))), 120)
         module.send_signal(number)
     assert module.returncode != 0
 

@@ -5,15 +5,19 @@
 
 from __future__ import annotations
 
+import _thread
 import fcntl
 import os
 import resource
 import shutil
 import signal
+import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 from ..base.directories import Directory, open_path
 from ..base.errors import BusyError, FileError, RestoredNodeError
@@ -120,6 +124,8 @@ def _remove_unless_in_use(parent: Directory, name: str) -> None:
 
 def _remove_at_end(stack: ExitStack, directory: Path) -> None:
     """Remove the directory when `stack` ends, also after SIGTERM or SIGHUP. Neither signal interrupts the removal."""
+    stack.callback(setattr, sys, "unraisablehook", sys.unraisablehook)
+    sys.unraisablehook = partial(_repeat_lost_signal, sys.unraisablehook)
     for number in _EXIT_SIGNALS:
         stack.callback(signal.signal, number, signal.signal(number, _exit_on_signal))
     stack.callback(remove_directory, directory)
@@ -131,6 +137,22 @@ def _exit_on_signal(number: int, _frame: object) -> None:
     # A second signal must not interrupt the cleanup.
     signal.signal(number, signal.SIG_IGN)
     raise SystemExit(128 + number)
+
+
+def _repeat_lost_signal(previous_hook: Callable[[Any], object], lost: Any) -> None:
+    """Python discards an exception in a finalizer, also that of a signal. The run would then ignore the signal."""
+    code = lost.exc_value.code if isinstance(lost.exc_value, SystemExit) else None
+    if not isinstance(code, int) or code - 128 not in _EXIT_SIGNALS:
+        previous_hook(lost)
+        return
+    signal.signal(code - 128, _exit_on_signal)
+    # A finalizer can interrupt the module threading, so this does without its locks.
+    _thread.start_new_thread(_send_later, (code - 128,))
+
+
+def _send_later(number: int) -> None:
+    time.sleep(0.1)
+    os.kill(os.getpid(), number)
 
 
 def remove_directory(directory: Path) -> None:
