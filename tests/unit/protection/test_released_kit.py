@@ -24,7 +24,7 @@ VARIABLES = {
 }
 
 
-@pytest.mark.parametrize(("commit", "site_b"), [("736b05f8", []), ("06d71445", ["b1"])])
+@pytest.mark.parametrize(("commit", "site_b"), [("736b05f8", []), ("06d71445", ["b1"]), ("61c9e4dd", [])])
 def test_kit_opens_whole_and_is_updated(path, source, commit, site_b):  # noqa: F811
     sample = {name.removesuffix(".txt"): data.decode() for name, data in read_all(RELEASED / commit / "kit").items()}
     plant(path, {**sample, f"collections/{COLLECTION}/plugins/modules/earlier.py": ""})
