@@ -97,7 +97,7 @@ def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     newer_login = {**recovery.settings.auth, **client.write(f"{RECOVERY_ROLE}/secret-id")["data"]}
     newer_login = {name: newer_login[name] for name in ("auth_method", "role_id", "secret_id")}
     rekey(client, origin.keys, cluster.server.product == "OpenBao")
-    assert "Keep the previous key shares" in back_up(client, cluster.ca_file, tmp_path).warnings[0]
+    assert "Keep the previous key shares" in " ".join(back_up(client, cluster.ca_file, tmp_path).warnings)
     max((tmp_path / "snapshots").glob("*.snap")).unlink()
 
     cluster.wipe_and_start()

@@ -235,8 +235,8 @@ def describe_other_storage(url: str, storage_type: str | None) -> str | None:
         return None
     return (
         f"{url} uses the storage '{storage_type}', not Raft. Snapshots and recoveries need Raft in the storage stanza, "
-        "not only in ha_storage. Move the data to Raft with 'vault operator migrate', or use the backup tools of that "
-        "storage."
+        "not only in ha_storage. Follow the runbook storage-to-raft.md before you run 'vault operator migrate', or use "
+        "the backup tools of that storage."
     )
 
 
