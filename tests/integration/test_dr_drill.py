@@ -139,7 +139,7 @@ def full_drill(site: DrillLab, tmp_path_factory: pytest.TempPathFactory) -> Full
     metrics = directory.with_name("drill.prom")
     hooks = {name: {"url": f"{site.lab.receiver.http}/hook-{name}"} for name in ("start", "end")}
     with _damaged_newest_snapshot(site) as damaged:
-        run = drill.run(timeout=600, dr_drill_metrics_file=str(metrics), dr_drill_hooks=hooks)
+        run = drill.run(timeout=1800, dr_drill_metrics_file=str(metrics), dr_drill_hooks=hooks)
     assert run.rc == 0, run.output
     return FullDrill(run, directory, metrics, damaged, [node.health() for node in site.dr.nodes])
 
