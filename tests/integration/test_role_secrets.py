@@ -96,7 +96,6 @@ def test_a_failed_start_command_shows_its_reason_but_not_the_command(tmp_path: P
 def test_roles_refuse_mistakes_without_quoting_them(tmp_path: Path) -> None:
     tasks = [
         include("vault_snapshot", "kubernetes"),
-        include("vault_snapshot", "preflight"),
         include("fluent_bit", "indices"),
         include("monitoring_rules", "check_rule_settings"),
     ]
@@ -106,13 +105,12 @@ def test_roles_refuse_mistakes_without_quoting_them(tmp_path: Path) -> None:
         "vault_snapshot_kubernetes_image": "image",
         "vault_snapshot_kubernetes_manifest": str(tmp_path / "cronjob.yml"),
         "vault_snapshot_heartbeat": {f"url:https://hc/{SECRET}": None},
-        "vault_snapshot_destinations": [{"type": "filesystem", "path": "nas/backups"}],
         "fluent_bit_indices": [{"url": "https://127.0.0.1:1", f"password:{SECRET}": None}],
         "monitoring_rules_labels": {"note": "first line\ns." + "Ab1" * 8},
     }
     finished = Playbook(variables, tmp_path / "run", None, str(playbook)).run("-vvv")
     assert SECRET not in finished.output
-    for message in ("has no value", "does not begin with a slash", "or an unknown option", "Cannot write the rules"):
+    for message in ("has no value", "or an unknown option", "Cannot write the rules"):
         assert message in finished.flat_output, finished.output
 
 

@@ -81,6 +81,7 @@ def test_a_secret_id_is_bound_only_to_an_address_that_vault_certainly_sees(varia
         ({"vault_api_addr": "https://me:sesame@a"}, "credentials"),
         ({"vault_snapshot_admin": {}}, "vault_snapshot_admin"),
         ({"vault_snapshot_name": "../x"}, "vault_snapshot_name"),
+        ({"vault_snapshot_destinations": [{"type": "filesystem", "path": "nas/sesame"}]}, "begin with a slash"),
         ({"vault_snapshot_timeout": "soon"}, "vault_snapshot_timeout"),
         ({"vault_snapshot_heartbeat": "https://sesame"}, "vault_snapshot_heartbeat"),
     ],
