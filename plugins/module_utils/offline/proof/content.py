@@ -64,9 +64,11 @@ def iter_namespaces(client: VaultClient, prefix: str = "") -> Iterator[tuple[str
     yield prefix, (own := VaultClient(replace(client.connection, namespace=prefix or None), client.token))
     try:
         names = Cluster(own).list_keys("sys/namespaces")
-    except VaultApiError:
-        # Vault's community edition has no namespaces, and a sealed one lists nothing.
-        return
+    except VaultApiError as error:
+        # Vault's community edition has no namespaces. `read_mounts` reports a sealed one as unreadable.
+        if error.status < 500 or (prefix and error.status == 503):
+            return
+        raise
     for name in names:
         yield from iter_namespaces(client, prefix + name)
 
@@ -157,11 +159,16 @@ def compare(old: Content, new: Content) -> list[Tally]:
     totals = Counter(kind for kind, _path in old.items)
     tallies = {kind: Tally(kind, totals[kind], []) for kind in (SECRETS, POLICIES, ROLES, IDENTITIES)}
     for (kind, path), before in old.items.items():
-        after = new.items.get((kind, path))
-        is_same = after is not None and all(after[name] == before[name] for name in after.keys() & before.keys())
-        if not is_same and not path.startswith(dead):
+        if not _is_same(before, new.items.get((kind, path))) and not path.startswith(dead):
             tallies[kind].different.append(path)
     return list(tallies.values())
+
+
+def _is_same(before: Fields, after: Fields | None) -> bool:
+    if after is None:
+        return False
+    common = after.keys() & before.keys()
+    return all(after[name] == before[name] for name in common) if common else not before
 
 
 def find_secret(client: VaultClient) -> str:
