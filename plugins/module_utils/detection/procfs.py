@@ -246,6 +246,41 @@ class Proc:
             sockets = (entry for entry in islice(entries, _MAX_SHELL_FILES) if self.is_network_socket(pid, entry.name))
             return next((os.readlink(entry.path) for entry in sockets), "")
 
+    def list_open_files(self, pid: str) -> dict[str, str]:
+        """Return the targets of the first descriptors of a process by their numbers, as far as they are readable."""
+        files = {}
+        with suppress(OSError), os.scandir(f"{self.root}/{pid}/fd") as entries:
+            for entry in islice(entries, _MAX_SHELL_FILES):
+                with suppress(OSError):
+                    files[entry.name] = os.readlink(entry.path)
+        return files
+
+    def has_exited(self, pid: str) -> bool:
+        """Return whether a process that had an executable has exited, even if its parent has not collected it."""
+        try:
+            self.read_link(f"{pid}/exe")
+        except OSError as error:
+            return isinstance(error, (FileNotFoundError, ProcessLookupError))
+        return False
+
+    def is_kernel_program(self, pid: str) -> bool:
+        """Return whether the kernel has started the process from a program inside the kernel, such as bpfilter_umh.
+
+        The kernel copies such a program to the top of a file system that is mounted nowhere. Up to Linux 5.8, the copy
+        has no name and counts as deleted. Source: fork_usermode_blob in kernel/umh.c, and kernel/usermode_driver.c.
+        The parent alone proves too little: core_pattern and similar settings make the kernel start any file.
+        """
+        with suppress(OSError, LookupError, ValueError):
+            if not re.fullmatch(r"/(?!memfd:)[^/]*", self.read_link(f"{pid}/exe")):
+                return False
+            parent = self.read_stat(pid)[1].decode()
+            if self.read_uid(pid) or not self.is_kernel_thread(parent):
+                return False
+            program, root = self.stat(pid, f"{pid}/exe"), self.stat(pid, "1/root/")
+            is_on_disk = program and root and program.st_dev == root.st_dev
+            return not is_on_disk
+        return False
+
     def is_kernel_thread(self, pid: str) -> bool:
         """Return whether the kernel marks the process as a kernel thread. No program can set this flag."""
         return bool(int(self.read_stat(pid)[6]) & _KERNEL_THREAD)

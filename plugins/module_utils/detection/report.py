@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -70,9 +71,17 @@ def _format_group(severity: str, rule: str, members: Sequence[Mapping[str, Any]]
         if pids := (finding.get("evidence") or {}).get("pids"):
             since += f", PID {' '.join(map(str, pids[:5]))}"
         lines += [f"  {_truncate(finding['subject'])}  [{since}]", f"    {_truncate(finding['summary'])}"]
+        lines += _format_origin(finding.get("evidence") or {})
     omitted = len(members) - MAX_FINDINGS_PER_RULE
     lines += [f"  and {omitted} more: custodes detect --json"] if omitted > 0 else []
     return lines if severity == "info" else [*lines, f"  Next step: {members[0]['advice']}"]
+
+
+def _format_origin(evidence: Mapping[str, Any]) -> list[str]:
+    """Return the script and the unit of a process in the YAML syntax of an allowlist entry."""
+    names = [name for name in ("script", "unit") if name in evidence]
+    fields = ", ".join(f"{name}: {json.dumps(evidence[name], ensure_ascii=False)}" for name in names)
+    return [f"    Fields for an allowlist entry: {fields}"] if fields else []
 
 
 def _format_blind_spots(messages: Sequence[str]) -> list[str]:

@@ -99,7 +99,8 @@ RULES = {
     "process.reverse_shell": Rule(
         "critical", "T1059.004",
         "a shell, an interpreter or a program such as `nc` that connects commands to the network",
-        advice=_PROCESS_ADVICE, false_positives="a script that inetd starts, or that writes to `/dev/tcp`",
+        advice=_PROCESS_ADVICE + " If it is your own service, allow its script or unit in host_detection_allow.",
+        false_positives="a script that a socket unit or inetd starts, or that writes to `/dev/tcp`",
     ),
     "process.server_shell": Rule(
         "high", "T1505.003",

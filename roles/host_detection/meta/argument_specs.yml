@@ -33,11 +33,11 @@ argument_specs:
           Ports that are allowed to be open. The keys are C(allowed), C(defaults) (whether to accept well-known packaged servers)
           and C(udp_ephemeral) (whether to also check the UDP ports that the kernel assigns to clients).
           C(allowed) is a list of entries with C(port), C(protocol) (V(tcp), V(udp), V(raw) or V(packet)), C(address), C(user),
-          C(program), C(reason) and C(expires). C(program) still matches after a package update has replaced the running program.
+          C(program), C(script), C(unit), C(reason) and C(expires). C(program) still matches after a package update has replaced the running program.
         type: dict
         default: {}
       host_detection_allow:
-        description: Findings to ignore, matched by the glob patterns in C(rule) and C(subject).
+        description: Findings to ignore, matched by the glob patterns in C(rule), C(subject), C(script) and C(unit).
         type: list
         elements: dict
         default: []
@@ -50,6 +50,14 @@ argument_specs:
             description: Subject of the finding, such as V(/opt/x*).
             type: str
             default: "*"
+          script:
+            description: Script that the process or one of its ancestors runs, such as V(/usr/bin/check_mk_agent).
+            type: str
+            version_added: 1.1.0
+          unit:
+            description: System service of the process. A template such as V(check-mk-agent@.service) matches all its instances.
+            type: str
+            version_added: 1.1.0
           reason:
             description: Why the finding is harmless.
             type: str

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan, create_finding
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.report import format_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
@@ -96,3 +97,10 @@ def test_failing_webhook_is_reported_with_the_reason() -> None:
 def test_a_process_is_shown_with_its_id() -> None:
     finding = create_finding("process.temporary_executable", "/tmp/x", "It runs.", {"pids": [7, 8]}, [])
     assert "/tmp/x  [new, PID 7 8]" in format_report(make_report(finding))
+
+
+def test_script_and_unit_can_be_copied_into_an_allowlist_entry() -> None:
+    fields = {"script": '/opt/a: "b"', "unit": "check\\x2dmk@.service"}
+    finding = create_finding("process.reverse_shell", "/usr/bin/bash", "A shell.", {"pids": [7], **fields}, ["a"])
+    (line,) = (line for line in format_report(make_report(finding)).splitlines() if "script: " in line)
+    assert yaml.safe_load("{" + line.partition(": ")[2] + "}") == fields

@@ -28,7 +28,7 @@ class KernelThreads:
 
     def __init__(self, proc: Proc) -> None:
         self._proc = proc
-        self._stems: Optional[set[str]] = None
+        self._stems: Optional[dict[str, str]] = None
 
     def find_imitated_name(self, process: Process, title: str) -> str:
         """Return the name or the title of a process if ps would show a kernel thread that way, or ""."""
@@ -37,19 +37,31 @@ class KernelThreads:
             if text.startswith("[") and re.fullmatch(r"\[\S+\]|\[\S{14}", text):
                 return text
             is_own_name = process.exe.startswith(SYSTEM_DIRECTORIES) and text in process.exe
-            if text.startswith(_CORE_THREADS) or (not is_own_name and _get_stem(text) in self._get_stems()):
+            if text.startswith(_CORE_THREADS) or (not is_own_name and self._is_kernel_name(text)):
                 return text
         return ""
 
-    def _get_stems(self) -> set[str]:
+    def _is_kernel_name(self, name: str) -> bool:
+        pid = self._get_stems().get(_get_stem(name))
+        if pid is None:
+            return False
+        # Process 2 is also the parent of installed programs that the kernel starts, such as modprobe.
+        try:
+            return self._proc.is_kernel_thread(pid) or self._proc.is_kernel_program(pid)
+        except (OSError, IndexError):
+            return False
+
+    def _get_stems(self) -> dict[str, str]:
+        """Return the oldest child of process 2 for each name without its number."""
         if self._stems is None:
-            self._stems = set()
+            self._stems = {}
             with suppress(OSError):
                 # In a container, process 2 is an ordinary program.
                 for pid in self._proc.list_children("2") if self._proc.is_kernel_thread("2") else ():
                     with suppress(OSError):
-                        self._stems.add(_get_stem(self._proc.read_name(pid)))
-            self._stems -= {"", "md", "netns", "perf", "watchdog", "writeback"}  # Ordinary programs use these too.
+                        self._stems.setdefault(_get_stem(self._proc.read_name(pid)), pid)
+            for stem in ("", "md", "netns", "none", "perf", "watchdog", "writeback"):
+                self._stems.pop(stem, None)  # Ordinary programs use these too.
         return self._stems
 
 

@@ -24,6 +24,7 @@ from ..procfs import Proc
 from ..slots import Quota
 from ..sockets import Socket, format_address, format_endpoint
 from .known_listeners import KNOWN_LISTENERS
+from .origins import Origin, OriginFinder
 from .signs import DELETED, UPDATE_SUFFIX, get_program
 
 ENTRY: Mapping[str, tuple[Kind, Any]] = {
@@ -32,6 +33,7 @@ ENTRY: Mapping[str, tuple[Kind, Any]] = {
     "address": (str, None),
     "user": ((str, int), None),
     "program": (str, None),
+    **allowlist.ORIGIN,
 }
 """Fields of an allowlist entry. An entry applies only if all of its fields match."""
 
@@ -49,6 +51,13 @@ class Entry(NamedTuple):
     network: Union[Network, str, None]
     user: Optional[str]
     program: Optional[str]
+    script: Optional[str] = None
+    unit: Optional[str] = None
+
+    @property
+    def needs_owner(self) -> bool:
+        """Whether the entry has a field about the process that owns the socket."""
+        return any(field is not None for field in (self.user, self.program, self.script, self.unit))
 
     def matches_socket(self, socket: Socket) -> bool:
         """Return whether port, protocol and address match."""
@@ -78,12 +87,14 @@ class Options(NamedTuple):
         entries: allowlist entries that have not expired.
         udp_ephemeral: whether to check UDP ports in the range that the kernel assigns to clients.
         expired: a finding for each expired entry.
+        allow: entries of the general allowlist. The scanner applies those with a script or a unit.
     """
 
     defaults: bool
     entries: Sequence[Entry]
     udp_ephemeral: bool
     expired: Sequence[Finding]
+    allow: Sequence[Mapping[str, Any]] = ()
 
     @classmethod
     def from_config(cls, config: Any, today: str) -> Options:
@@ -114,6 +125,8 @@ def _parse_entry(entry: Mapping[str, Any]) -> Entry:
         _parse_network(entry["address"]),
         None if user is None else str(user),
         entry["program"],
+        entry["script"],
+        entry["unit"],
     )
 
 
@@ -184,9 +197,7 @@ def _select_sockets(proc: Proc, sockets: Iterable[Socket], options: Options) -> 
 
 
 def _is_allowed(socket: Socket, options: Options) -> bool:
-    return any(
-        entry.matches_socket(socket) for entry in options.entries if entry.user is None and entry.program is None
-    )
+    return any(entry.matches_socket(socket) for entry in options.entries if not entry.needs_owner)
 
 
 class _OwnerChecker:
@@ -196,7 +207,9 @@ class _OwnerChecker:
         self._proc, self._uses_defaults = proc, options.defaults
         # A baseline of an earlier release can name a replaced program with the suffix of its update.
         self._known = {*known, *(re.sub(rf"{UPDATE_SUFFIX}(?= \(user \d+\)\Z)", "", name) for name in known)}
-        self._entries = [entry for entry in options.entries if entry.user is not None or entry.program is not None]
+        self._entries = [entry for entry in options.entries if entry.needs_owner]
+        self._allow = options.allow
+        self._origins = OriginFinder(proc)
         self._blind_spots = blind_spots
         self._quota = Quota(blind_spots)
         # The cache is small, because a user can start thousands of processes whose paths take 16 kB each.
@@ -230,20 +243,15 @@ class _OwnerChecker:
     def _check_socket(self, socket: Socket, pid: Optional[str]) -> Optional[Finding]:
         program, file, users = self._get_program(pid)
         user = self._proc.get_user_name(socket.uid)
-        if any(
-            entry.matches_socket(socket) and entry.matches_owner({*users, user, str(socket.uid)}, (program, file))
-            for entry in self._entries
-        ):
-            return None
+        owners = {*users, user, str(socket.uid)}
+        for entry in self._entries:
+            is_candidate = entry.matches_socket(socket) and entry.matches_owner(owners, (program, file))
+            if is_candidate and self._has_origin(pid, entry.script, entry.unit):
+                return None
         # The key has no address, so that the IPv4 and IPv6 sockets of a listener are one finding.
         key = (socket.protocol, "loopback" if socket.loopback else "*", str(socket.port), program, str(socket.uid))
         if key in self._seen or get_identity([one_line(part, 4096) for part in key]) in self._known:
             return None
-        self._seen.add(key)
-        exception = find_exception(program, socket) if self._uses_defaults else ()
-        if pid is not None and pid not in self._evidence:
-            # Masking a command line is slow, and nearly all listeners with an exception are harmless.
-            self._evidence[pid] = {"pid": int(pid), **(self._proc.describe(pid) if users and not exception else {})}
         endpoint = format_endpoint(socket.address, socket.port)
         rule = "listener.unexpected_loopback" if socket.loopback else "listener.unexpected"
         summary = f"{program} listens on {socket.protocol} {endpoint}, which is not in the baseline."
@@ -252,9 +260,18 @@ class _OwnerChecker:
                 "listener.packet_socket",
                 f"{program} reads network traffic from a {socket.protocol} socket.",
             )
+        subject = f"{socket.protocol} {endpoint} {program}"
+        general_entries = allowlist.select_by_origin(self._allow, rule, subject)
+        if any(self._has_origin(pid, one["script"], one["unit"]) for one in general_entries):
+            return None
+        self._seen.add(key)
+        exception = find_exception(program, socket) if self._uses_defaults else ()
+        if pid is not None and pid not in self._evidence:
+            # Masking a command line is slow, and nearly all listeners with an exception are harmless.
+            self._evidence[pid] = {"pid": int(pid), **(self._describe(pid) if users and not exception else {})}
         return create_finding(
             rule,
-            f"{socket.protocol} {endpoint} {program}",
+            subject,
             summary,
             {
                 "protocol": socket.protocol,
@@ -266,6 +283,15 @@ class _OwnerChecker:
             },
             key,
         )._replace(user=socket.uid, unless_packaged=exception)
+
+    def _has_origin(self, pid: Optional[str], script: Optional[str], unit: Optional[str]) -> bool:
+        if script is None and unit is None:
+            return True
+        origin = self._origins.find(pid) if pid else Origin()
+        return allowlist.matches_origin(origin, script, unit)
+
+    def _describe(self, pid: str) -> dict[str, Any]:
+        return {**self._proc.describe(pid), **self._origins.find(pid).describe()}
 
     def _inspect_process(self, pid: Optional[str]) -> tuple[str, str, set[str]]:
         """Return the program and the last name of its file (each after its path scope), and the user's name and ID."""

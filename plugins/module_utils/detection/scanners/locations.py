@@ -68,6 +68,8 @@ class LocationChecker:
             return [Sign("process.memfd_executable", "The executable exists only in memory.", severity=severity)]
         signs = []
         if exe.endswith(DELETED):
+            if self._proc.is_kernel_program(process.pid):
+                return []
             # Do not check whether the suffix is part of the real name: a user's file system can block forever.
             package = (process.program, "*")
             signs.append(Sign("process.deleted_executable", "The executable was deleted.", unless_packaged=package))

@@ -13,13 +13,13 @@ import errno
 import hashlib
 import os
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import ConfigError
 from ...base.settings import Kind, read
-from .. import commands
+from .. import allowlist, commands
 from ..budgets import UNKNOWN_UID
 from ..findings import Finding, Scan, create_finding, one_line
 from ..network import Owners
@@ -30,6 +30,7 @@ from ..sockets import Socket, format_endpoint, is_loopback, is_private
 from . import hiding, miners, shells
 from .idle import IdleProcesses, read_cpu_time
 from .locations import TEMPORARY_DIRECTORIES, LocationChecker
+from .origins import Origin, OriginFinder
 from .signs import Process, Sign, get_kind, is_loader
 
 _SEVERITIES_IN_CONTAINERS = {
@@ -102,6 +103,7 @@ class Options(NamedTuple):
         ports: mining pool ports.
         temporary_directories: temporary directory paths, each with a trailing slash.
         max_namespaces: maximum number of other network namespaces to scan.
+        allow: entries of the general allowlist. The scanner applies those with a script or a unit.
     """
 
     names: miners.NameMatcher
@@ -109,6 +111,7 @@ class Options(NamedTuple):
     ports: frozenset[int]
     temporary_directories: tuple[str, ...]
     max_namespaces: int
+    allow: Sequence[Mapping[str, Any]] = ()
 
     @classmethod
     def from_config(cls, config: Any) -> Options:
@@ -178,6 +181,7 @@ class _ProcessScanner:
         self._ancestry = proc.ancestry()
         self._locations = LocationChecker(proc, options.temporary_directories)
         self._shells = shells.ShellChecker(proc)
+        self._origins = OriginFinder(proc)
         self._kernel_threads = hiding.KernelThreads(proc)
         self._groups: dict[tuple[str, ...], Group] = {}
         self._quota = Quota(self.blind_spots)
@@ -331,7 +335,7 @@ class _ProcessScanner:
         proc, pid = self._proc, process.pid
         with suppress(OSError, IndexError, ValueError):
             with suppress(BlockingIOError):
-                if proc.is_kernel_thread(pid):
+                if proc.is_kernel_thread(pid) or proc.is_kernel_program(pid):
                     return False
             return proc.read_name(pid) == process.name and (
                 not process.exe or proc.read_link(f"{pid}/exe") == process.exe
@@ -350,13 +354,16 @@ class _ProcessScanner:
         severity = sign.severity or adjust_severity(sign.rule, location, sign.matched)
         if sign.rule == "process.library_hijack":
             program = sign.matched  # All children inherit the variable, so the library is the subject.
+        subject = f"{location}: {program}" if location else program
+        if self._is_allowed(process, sign, subject):
+            return None
         key = (sign.rule, location, program, uid, sign.matched, self._identify(process, sign))
         group = self._groups.get(key)
         if group is None:
             if not self._quota.admit(parse_user(uid)):
                 return None
-            subject = f"{location}: {program}" if location else program
             evidence = {"exe": exe, **proc.describe(pid), **({"matched": sign.matched} if sign.matched else {})}
+            evidence.update(self._find_origin(process, sign).describe())
             group = self._groups[key] = Group(severity, sign.summary, subject, evidence)
             group.unless_packaged = () if location else sign.unless_packaged
             self._quota.charge(make_finding(key, group))
@@ -366,6 +373,21 @@ class _ProcessScanner:
         if container:
             group.containers[container] = None
         return group
+
+    def _is_allowed(self, process: Process, sign: Sign, subject: str) -> bool:
+        """Check each process before it joins a group, so that an allowed process cannot hide another one."""
+        entries = allowlist.select_by_origin(self._options.allow, sign.rule, subject)
+        if not entries:
+            return False
+        origin = self._find_origin(process, sign)
+        if any(allowlist.matches_origin(origin, entry["script"], entry["unit"]) for entry in entries):
+            return True
+        # A script starts many short processes. After one has exited, its origin is unknown.
+        return bool(process.exe) and self._proc.has_exited(process.pid)
+
+    def _find_origin(self, process: Process, sign: Sign) -> Origin:
+        sockets = self._shells.list_sockets(process, sign) if sign.rule == shells.RULE else None
+        return self._origins.find(process.pid, sockets)
 
     def _identify(self, process: Process, sign: Sign) -> str:
         """Return a text that distinguishes two programs with the same path, such as two scripts of one interpreter."""

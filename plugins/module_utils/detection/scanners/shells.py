@@ -30,8 +30,8 @@ class ShellChecker:
         self._proc = proc
         self._shells: list[tuple[Process, str, str]] = []
         self._filters: dict[str, str] = {}
-        self._from_network: dict[str, str] = {}
-        self._to_network: dict[str, str] = {}
+        self._from_network: dict[str, Process] = {}
+        self._to_network: dict[str, Process] = {}
 
     def check(self, process: Process) -> Iterator[Sign]:
         """Yield the signs of one process. Raises OSError if the process has exited."""
@@ -59,7 +59,17 @@ class ShellChecker:
             for _step in range(MAX_FILTERS):
                 origin = origin if origin in self._from_network else self._filters.get(origin, "")
             if relay := self._from_network.get(origin) or self._to_network.get(target):
-                yield process, Sign(RULE, "A pipe connects a shell to the network.", f"{relay} {source}")
+                summary = "A pipe connects a shell to the network."
+                yield process, Sign(RULE, summary, f"{relay.exe} {source}", relay=relay.pid)
+
+    def list_sockets(self, process: Process, sign: Sign) -> frozenset[str]:
+        """Return the network sockets that a sign of RULE is about, such as "socket:[123]"."""
+        # The process may have closed the socket since the check.
+        sockets = {sign.matched} if sign.matched.startswith("socket:") else set()
+        for pid in filter(None, (process.pid, sign.relay)):
+            files = self._proc.list_open_files(pid)
+            sockets.update(file for fd, file in files.items() if self._proc.is_network_socket(pid, fd))
+        return frozenset(sockets)
 
     def _record_pipes(self, process: Process) -> None:
         proc, pid, kind = self._proc, process.pid, process.kind
@@ -70,7 +80,7 @@ class ShellChecker:
         elif (kind in ("relay", "filter") or b"\0telnet://" in process.command) and proc.find_network_socket(pid):
             for files, fd in ((self._to_network, "0"), (self._from_network, "1")):
                 if file := self._read_file(pid, fd):
-                    files[file] = process.exe
+                    files[file] = process._replace(command=b"")
         elif kind == "wrapper" or (kind == "shell" and _reads_commands(process)):
             shell = process._replace(command=process.command[:4096])
             self._shells.append((shell, self._read_file(pid, "0"), self._read_file(pid, "1")))

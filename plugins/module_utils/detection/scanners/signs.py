@@ -42,10 +42,15 @@ def get_kind(exe: str, command: bytes = b"") -> str:
     """Return the kind of a well-known program, such as "interpreter" for /usr/bin/python3.11, or ""."""
     if is_loader(exe):
         return "wrapper"
+    return _KINDS.get(get_name(exe, command), "")
+
+
+def get_name(exe: str, command: bytes = b"") -> str:
+    """Return the name of a program without its version, such as "python" for /usr/bin/python3.11."""
     if exe.rpartition("/")[2].startswith("busybox"):
         # BusyBox is one executable for many programs. Its first or second argument selects one.
         exe = next((os.fsdecode(word) for word in command.split(b"\0", 2)[:2] if not word.endswith(b"busybox")), "")
-    return _KINDS.get(get_program(exe).rpartition("/")[2].partition(".")[0].rstrip("0123456789"), "")
+    return get_program(exe).rpartition("/")[2].partition(".")[0].rstrip("0123456789")
 
 
 def is_loader(exe: str) -> bool:
@@ -80,6 +85,7 @@ class Sign(NamedTuple):
         matched: the argument, path or name that the check found. It is part of the identity of the finding.
         severity: replaces the severity of the rule.
         unless_packaged: see Finding.
+        relay: ID of another process that holds the connection for this one.
     """
 
     rule: str
@@ -87,3 +93,4 @@ class Sign(NamedTuple):
     matched: str = ""
     severity: Optional[str] = None
     unless_packaged: tuple[str, ...] = ()
+    relay: str = ""

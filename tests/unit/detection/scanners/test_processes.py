@@ -176,6 +176,69 @@ def test_kernel_threads_of_this_host_define_the_imitated_names(tree: Tree) -> No
     assert scan_single_finding(tree).rule == "process.kernel_thread_imitation"
 
 
+def add_kernel(tree, children):
+    (tree.process(2, "kthreadd", None, flags=KERNEL_THREAD) / "task/2").mkdir()
+    (tree.root / "2/task/2/children").write_text(children)
+    tree.process(3, "kworker/u8:0", None, ppid=2, flags=KERNEL_THREAD)
+
+
+@pytest.mark.parametrize("parent", [2, 3])
+@pytest.mark.parametrize(
+    ("name", "exe"),
+    [
+        ("none", "/ (deleted)"),
+        ("bpfilter_umh", "/ (deleted)"),
+        ("bpfilter_umh", "/bpfilter_umh"),
+        ("bpfilter_umh", "/bpfilter_umh (deleted)"),
+        ("bpf_preload", "/bpf_preload (deleted)"),
+    ],
+)
+def test_program_inside_the_kernel_is_no_finding(tree, name, exe, parent):
+    add_kernel(tree, "3 60")
+    for directory in (tree.root / "1", tree.process(60, name, exe, [name], ppid=parent)):
+        (directory / "ns/mnt").symlink_to("mnt:[1]")
+    assert scan(tree) == Scan([], [])
+
+
+@pytest.mark.parametrize(
+    ("exe", "options", "rule"),
+    [
+        ("/bpfilter_umh (deleted)", {"ppid": 1}, "process.deleted_executable"),
+        ("/bpfilter_umh (deleted)", {"ppid": 59}, "process.deleted_executable"),
+        ("/bpfilter_umh (deleted)", {"ppid": 2, "uid": 33}, "process.deleted_executable"),
+        ("/opt/bpfilter_umh (deleted)", {"ppid": 2}, "process.deleted_executable"),
+        ("/tmp/bpfilter_umh", {"ppid": 2}, "process.temporary_executable"),
+        ("/memfd:bpfilter_umh (deleted)", {"ppid": 2}, "process.memfd_executable"),
+    ],
+)
+def test_name_or_parent_alone_does_not_make_a_program_part_of_the_kernel(tree, exe, options, rule):
+    add_kernel(tree, "3 60")
+    tree.process(59, "kthreadd", None)
+    tree.process(60, "bpfilter_umh", exe, ["bpfilter_umh"], **options)
+    assert scan_single_finding(tree).rule == rule
+
+
+def test_deleted_file_of_the_root_file_system_is_reported_although_the_kernel_started_it(tree):
+    class OneDiskProc(Proc):
+        def stat(self, pid, name):
+            return tree.root.stat()
+
+    add_kernel(tree, "3 60")
+    tree.process(60, "x", "/x (deleted)", ["x"], ppid=2)
+    (finding,) = processes.scan(OneDiskProc(str(tree.root)), Options.from_config({})).findings
+    assert finding.rule == "process.deleted_executable"
+
+
+def test_only_the_names_of_programs_inside_the_kernel_are_reserved(tree):
+    add_kernel(tree, "3 60 61")
+    tree.process(60, "modprobe", "/usr/bin/kmod", ["/sbin/modprobe", "-q"], ppid=2)
+    tree.process(61, "bpfilter_umh", "/bpfilter_umh", ["bpfilter_umh"], ppid=2)
+    tree.process(62, "modprobe", "/usr/bin/kmod", ["modprobe"])
+    tree.process(63, "bpfilter_umh", "/opt/a", ["bpfilter_umh"])
+    finding = scan_single_finding(tree)
+    assert (finding.rule, finding.evidence["pids"]) == ("process.kernel_thread_imitation", [63])
+
+
 def test_legitimate_programs_of_a_public_list_cause_only_three_alerts(tree: Tree) -> None:
     lines = (Path(__file__).parents[1] / "legitimate_programs.txt").read_text().splitlines()
     programs = [line.split("\t") for line in lines if not line.startswith("#")]
