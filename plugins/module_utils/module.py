@@ -280,9 +280,12 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     @contextmanager
     def session(self, url: str | None = None) -> Iterator[VaultClient]:
         """Log in, and revoke the token at the end of the block. Raises VaultError."""
+        from .vault.login_refusals import explaining_denials  # noqa: PLC0415
+
         client = self.login(url)
         try:
-            yield client
+            with explaining_denials(client):
+                yield client
         finally:
             client.logout()
 

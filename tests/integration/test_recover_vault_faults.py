@@ -96,6 +96,25 @@ def test_wrong_login_is_corrected_without_a_second_restore(single, tmp_path, req
     assert not (recovery.directory / "init.json").exists()
 
 
+def test_login_from_another_network_is_not_blamed_on_its_age(single, tmp_path, request):
+    request.addfinalizer(single.cluster.destroy)
+    single.cluster.start()
+    recovery = Recovery.of(single, tmp_path, canaries=["secret/missing"])
+    assert recovery.run().failed_step is Step.POSTCHECK
+    admin = single.cluster.client(token=single.root_token)
+    for option, code in (
+        ("token_bound_cidrs", Code.NEW_TOKEN_REFUSED),
+        ("secret_id_bound_cidrs", Code.ADDRESS_REFUSED),
+    ):
+        admin.write_data(f"auth/approle/role/{option}", data={"role_id": option, option: ["192.0.2.0/24"]})
+        secret_id = admin.write_data(f"auth/approle/role/{option}/secret-id")["data"]["secret_id"]
+        failed = recovery.run(auth={"auth_method": "approle", "role_id": option, "secret_id": secret_id})
+        assert (failed.failed_step, failed.code) == (Step.READ_CANARIES, code), failed.output
+        assert option in failed.record["problem"]
+        assert "expired" not in failed.record["problem"]
+        assert "knows only the credentials" not in failed.record["problem"]
+
+
 def test_shamir_recovery_without_inventory(shamir, tmp_path):
     """Recover with the API alone, and with more key shares than the source cluster's threshold."""
     shamir.cluster.start()

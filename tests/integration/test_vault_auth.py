@@ -216,3 +216,56 @@ def test_reports_invalid_expired_and_unprivileged_tokens(
     for result in results[:5]:
         assert "127.0.0.1" in result["msg"]
     assert not list(tmp_path.glob("*.snap*"))
+
+
+ELSEWHERE = ["192.0.2.0/24"]
+
+
+def _create_bound_login(cluster: VaultCluster, name: str, role: dict[str, Any], secret_id: dict[str, Any]):
+    client = cluster.client()
+    client.write_data(f"auth/approle/role/{name}", data={"role_id": name, "token_policies": "recovery-verify", **role})
+    issued = client.write_data(f"auth/approle/role/{name}/secret-id", data={"metadata": "{}", **secret_id})
+    return {"auth_method": "approle", "role_id": name, "secret_id": issued["data"]["secret_id"]}
+
+
+@pytest.mark.both_products
+def test_reports_logins_that_are_bound_to_another_network(ansible, cluster, logins, signing_key, tmp_path):
+    client = cluster.client()
+    bound = {"token_bound_cidrs": ELSEWHERE}
+    client.write_data("auth/userpass/users/bound", data={"password": "the-password", **bound})
+    jwt_role = {"role_type": "jwt", "user_claim": "sub", "bound_audiences": ["vault"], **bound}
+    client.write_data("auth/jwt/role/bound", data=jwt_role)
+    client.write_data("auth/token/roles/bound", data=bound)
+    token = client.write_data("auth/token/create/bound", data={"policies": ["recovery-verify"]})["auth"]["client_token"]
+    role = _create_bound_login(cluster, "bound-token", bound, {})
+    cases = [
+        (
+            _create_bound_login(cluster, "bound-role", {"secret_id_bound_cidrs": ELSEWHERE}, {}),
+            "127.0.0.1, which is not in secret_id_bound_cidrs of the role",
+        ),
+        (
+            _create_bound_login(cluster, "bound-secret-id", {}, {"cidr_list": ELSEWHERE}),
+            "127.0.0.1, which is not in cidr_list of the secret ID",
+        ),
+        (role, "Vault accepted the login, but refuses the new token"),
+        (_create_bound_login(cluster, "bound-own-token", {}, bound), "Vault accepted the login, but refuses the new"),
+    ]
+    # Vault answers only "permission denied" for these.
+    unexplained = [
+        {"auth_method": "userpass", "username": "bound", "password": "the-password"},
+        {"auth_method": "jwt", "role_id": "bound", "jwt": _make_jwt(signing_key)},
+        {"token": token},
+    ]
+    options = [*(login for login, _cause in cases), *unexplained]
+    tasks = [task("vault_raft_snapshot", dest=str(tmp_path / "x.snap"), **login) for login in options]
+    tasks.append(task("vault_secret_info", path="secret/dr/canary", **role))
+    tasks.append(task("vault_assessment_info", **role))
+    *results, canary, assessed = ansible.run(tasks, url=cluster.addresses[0], ca_cert=str(cluster.ca_file))
+    for (_login, cause), result in zip(cases, results):
+        assert cause in result["msg"]
+        assert "expired" not in result["msg"]
+        assert "policies" not in result["msg"]
+    for result in (*results[2:], canary):
+        assert "token_bound_cidrs" in result["msg"]
+    assert "token_bound_cidrs" in json.dumps(assessed["assessment"])
+    assert "Missing permission: read on sys" not in json.dumps(assessed["assessment"])

@@ -125,10 +125,12 @@ class Snapshot:
 def _check_login(settings: Settings) -> None:
     """Unlike a backup, this also logs in on a standby. Raises ConfigError."""
     from ..vault import auth  # noqa: PLC0415
+    from ..vault.login_refusals import find_token_refusal  # noqa: PLC0415
 
     try:
-        with auth.session(settings.connection, settings.vault):
-            pass
+        with auth.session(settings.connection, settings.vault) as client:
+            if client.owns_token and (refusal := find_token_refusal([client], is_new=True)):
+                raise refusal
     except CustodesError as error:
         raise ConfigError(f"{LOGIN_FAILED}: {error}") from error
 

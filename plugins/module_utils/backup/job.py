@@ -34,6 +34,7 @@ from ..snapshot.manifest import Manifest, Origin, build_manifest
 from ..vault import auth
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
+from ..vault.login_refusals import explaining_denials
 from ..vault.products import replication_problem
 from ..vault.survey import Survey
 from . import metrics, take
@@ -263,14 +264,15 @@ class _Run:
                 self._set_result(None)
                 return
             self.download_start = self.monotonic() if self.settings.rpo else 0.0
-            snapshot = take.store_snapshot(
-                source,
-                self.uploads,
-                self.started,
-                self.settings.first_byte_timeout,
-                partial(self._build_manifest, source),
-                self.state.read_back_is_due(self.settings.read_back_every),
-            )
+            with explaining_denials(client):
+                snapshot = take.store_snapshot(
+                    source,
+                    self.uploads,
+                    self.started,
+                    self.settings.first_byte_timeout,
+                    partial(self._build_manifest, source),
+                    self.state.read_back_is_due(self.settings.read_back_every),
+                )
         finally:
             self._remember()
             client.logout()

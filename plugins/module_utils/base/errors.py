@@ -20,9 +20,11 @@ _Error = TypeVar("_Error", bound="CustodesError")
 class Code(Enum):
     """Failures that a procedure acts on. Messages are for people, so no decision reads them."""
 
+    ADDRESS_REFUSED = "address_refused"
     KEY_SHARE_REFUSED = "key_share_refused"
     LOGIN_REFUSED = "login_refused"
     MISSED_KEYS = "missed_keys"
+    NEW_TOKEN_REFUSED = "new_token_refused"  # noqa: S105 - a code, not a token
     NOT_PROCESSED = "not_processed"
     NOT_RAFT = "not_raft"
     NOT_RESTORED = "not_restored"

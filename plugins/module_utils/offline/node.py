@@ -26,7 +26,15 @@ from typing import Any, NamedTuple, Optional, Union
 
 from ..backup.download import SNAPSHOT_API
 from ..backup.fetch import FetchResult, fetch
-from ..base.errors import ContentError, CustodesError, NodeStartError, RestoredNodeError, VaultAuthError, VaultError
+from ..base.errors import (
+    Code,
+    ContentError,
+    CustodesError,
+    NodeStartError,
+    RestoredNodeError,
+    VaultAuthError,
+    VaultError,
+)
 from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
 from ..snapshot.archive import SnapshotInfo
@@ -373,6 +381,11 @@ class _RestoredNode(EphemeralNode):
                 method = {"auth_method": "approle", "mount_point": options.restored_mount_point}
                 return auth.authenticate(self.client, {**method, **login}, {})
             except VaultAuthError as error:
+                if not options.key_shares and error.cause is Code.ADDRESS_REFUSED:
+                    raise VaultAuthError(
+                        f"The node refused the AppRole {options.restored_role_id}, which must accept the address "
+                        f"{CLIENT_ADDRESS}. To log in without an AppRole, use key shares. {error}"
+                    ) from error
                 if not options.key_shares:
                     raise VaultAuthError(
                         f"The node refused the AppRole {options.restored_role_id}. Its secret ID must be older than "

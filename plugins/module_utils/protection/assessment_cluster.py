@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
@@ -34,6 +34,7 @@ from ..vault import auth, generate_root
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.health import NodeHealth, read_health
+from ..vault.login_refusals import find_token_refusal
 from ..vault.survey import Survey
 from . import names
 from .assessment_facts import Certificate, Cluster, Login, Mount, Unknown, Voters
@@ -120,13 +121,19 @@ def _read_with_login(
         except VaultAuthError as error:
             no_login = str(error)
 
+    @cache
+    def find_refusal() -> VaultAuthError | None:
+        return find_token_refusal([client], is_new=client.owns_token)
+
     def read(reader: Callable[[Survey], _Fact], permission: str) -> _Fact | Unknown:
         if not client.token:
             return Unknown(no_login, permission)
         try:
             return reader(Survey(client))
         except VaultPermissionError:
-            return Unknown("Permission denied.", permission)
+            # Another permission does not help if Vault refuses the token for every request.
+            refusal = find_refusal()
+            return Unknown(str(refusal)) if refusal else Unknown("Permission denied.", permission)
         except VaultAuthError:
             return Unknown("The token is not valid.", permission)
         except (VaultError, SnapshotError) as error:

@@ -12,13 +12,14 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Optional
 
-from ..base.errors import VaultApiError, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
+from ..base.errors import VaultApiError, VaultConfigError, VaultError, VaultPermissionError
 from ..base.files import explain, read_secret
 from ..base.input_files import open_input
 from ..base.redaction import Redactor
 from ..base.secret_values import clean_secret, clean_secrets
 from .client import VaultClient, check_token, encode_path
 from .connection import Connection
+from .login_refusals import explain_login, explaining_denials
 from .products import read_variable
 
 KUBERNETES_JWT = "/var/run/secrets/kubernetes.io/serviceaccount/token"
@@ -247,11 +248,7 @@ def authenticate(client: VaultClient, options: Options, environment: Mapping[str
         if isinstance(error, VaultApiError) and error.status not in (400, 403, 404):
             raise
         mount = options.get("mount_point") or method.replace("aws_iam", "aws")
-        raise VaultAuthError(
-            f"Login with auth_method {method} (mount {mount}) was refused: {error} Check that the credentials are "
-            "correct and have not expired, and that the method is enabled at this mount. The user may also be locked "
-            "out: after five failed logins, Vault locks a user out for 15 minutes."
-        ) from error
+        raise explain_login(error, method, mount) from error
     client.owns_token = True
 
 
@@ -261,6 +258,7 @@ def session(connection: Connection, options: Options) -> Iterator[VaultClient]:
     client = VaultClient(connection)
     authenticate(client, options, os.environ)
     try:
-        yield client
+        with explaining_denials(client):
+            yield client
     finally:
         client.logout()

@@ -9,13 +9,14 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
-from ..base.errors import Code, VaultAuthError, VaultConfigError, VaultError, VaultPermissionError
+from ..base.errors import Code, VaultAuthError, VaultConfigError, VaultError
 from .client import VaultClient
 from .consistency import find_stale_nodes
+from .login_refusals import find_token_refusal
 from .secrets import SecretCheck, check_secret
 
 UNREADABLE_RETRY_SECONDS = 10.0
@@ -30,7 +31,7 @@ class Reads:
 
     checks: list[tuple[str, SecretCheck]]
     stale_nodes: list[str]
-    token_problem: str | None = None
+    token_refusal: VaultAuthError | None = None
 
     @property
     def readable(self) -> bool:
@@ -43,26 +44,6 @@ class Reads:
             {"node": node, **asdict(check), "values": check.values if values else None} for node, check in self.checks
         ]
         return [{name: value for name, value in secret.items() if name != "code"} for secret in secrets]
-
-
-def _check_token(nodes: Sequence[VaultClient]) -> str | None:
-    """Return the problem if every node refuses the token itself.
-
-    OpenBao answers "permission denied" for both an invalid token and a missing policy. This path needs no policy.
-    """
-    refusals = []
-    for node in nodes:
-        with suppress(VaultError):
-            try:
-                node.request("GET", "sys/internal/ui/mounts")
-            except (VaultAuthError, VaultPermissionError):
-                refusals.append(node.connection.url)
-    if len(refusals) < len(nodes):
-        return None
-    return (
-        f"The token is not valid at {', '.join(refusals)}: even a request that needs no policy gets HTTP 403. Check "
-        "that the token is from this cluster, has not expired, and has uses left."
-    )
 
 
 def read_secrets(
@@ -90,7 +71,8 @@ def read_secrets(
             stale = list(find_stale_nodes(clients, results, invalid_token)) if compare else []
             checks = [(node.connection.url, one) for node, found in zip(clients, results) for one in found]
             is_denied = bool(checks) and all(one.code is Code.LOGIN_REFUSED for _node, one in checks)
-            return Reads(checks, stale, _check_token(clients) if is_denied else None)
+            refusal = find_token_refusal(clients, is_new=client.owns_token) if is_denied else None
+            return Reads(checks, stale, refusal)
 
     start_time, failed_logins, undecryptable_since = time.monotonic(), 0, float("inf")
     while True:
@@ -110,7 +92,7 @@ def read_secrets(
         else:
             passed = reads.readable and not reads.stale_nodes
             if passed or timed_out or time.monotonic() >= start_time + UNREADABLE_RETRY_SECONDS:
-                if reads.token_problem:
-                    raise VaultAuthError(reads.token_problem)
+                if reads.token_refusal:
+                    raise reads.token_refusal
                 return reads
         time.sleep(3 if failed_logins else 0.25)

@@ -38,6 +38,12 @@ MAX_WAIT = 90.0
 
 QUOTA_EXCEEDED = "rate limit quota exceeded"
 
+POLICY_ADVICE = (
+    "Check that the token's policies allow this, that the token is valid and has uses left, and that its "
+    "token_bound_cidrs allow the source address that Vault sees."
+)
+"""The next step after "permission denied". A caller that finds out more replaces it."""
+
 
 try:
     from requests import Response, exceptions, utils
@@ -300,10 +306,7 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
                 f"{label}: the token is not valid (HTTP 403: {message}). Vault does not report why. Check that "
                 "the token is from this cluster, has not expired, and has uses left, or log in again."
             )
-        return VaultPermissionError(
-            f"{label}: permission denied (HTTP 403: {message}). Check that the token's policies allow this, and "
-            "that the token is valid and has uses left."
-        )
+        return VaultPermissionError(f"{label}: permission denied (HTTP 403: {message}). {POLICY_ADVICE}")
     return _from_other_response(label, status, message, errors, response.headers.get("Retry-After"))
 
 

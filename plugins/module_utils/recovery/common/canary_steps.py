@@ -48,7 +48,7 @@ def read_everywhere(context: Context, old_token: str | None = None) -> Reads:
         raise VaultAuthError(
             f"{error} Vault serves the recovered data, but no canary was read. Correct vault_recovery_auth and run the "
             "playbook again: it continues with the canaries."
-        ) from error
+        ).with_code(error.cause) from error
 
 
 def record_reads(context: Context, reads: Reads) -> None:

@@ -21,6 +21,7 @@ POSSIBLE_CAUSES = (
     "key; a disk is full; the nodes cannot reach each other; an audit stanza differs from that of the "
     "source cluster (OpenBao only)."
 )
+_LOGIN_RUNBOOK = "See docs/runbooks/disasters/vault-login-lost.md."
 
 
 def explain_failure(
@@ -39,10 +40,14 @@ def explain_failure(
         return f"{problem} {explain_key_shares(snapshot)} {RUNBOOK}"
     if snapshot and code is Code.LOGIN_REFUSED:
         return (
-            "The restored cluster knows only the credentials and policies that existed at "
-            f"{describe_time(snapshot)}. Use an unexpired credential from before that "
-            f"time, or create one from the key shares with the playbook custodes.security_dr.recover_vault_login. "
-            f"See docs/runbooks/disasters/vault-login-lost.md. Symptom: {problem}"
+            f"{problem} Also check the age of the login. The restored cluster knows only the credentials and policies "
+            f"that existed at {describe_time(snapshot)}. If yours are newer, use older ones, or create a login from "
+            f"the key shares with the playbook custodes.security_dr.recover_vault_login. {_LOGIN_RUNBOOK}"
+        )
+    if snapshot and code in (Code.ADDRESS_REFUSED, Code.NEW_TOKEN_REFUSED):
+        return (
+            f"{problem} To get a token without the limits of that role, run the playbook "
+            f"custodes.security_dr.recover_vault_login with vault_login_policies. {_LOGIN_RUNBOOK}"
         )
     if not logs or code is Code.MISSED_KEYS:
         return problem
