@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import shutil
+import socket
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -24,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from integration.run_ansible import Ansible
 from lab import Lab, LabError
+from lab.balancer import balance_connections, balance_requests
 from lab.pki import write_private
 from lab.playbook import Origin, Playbook, make_origin
 from lab.processes import free_port, wait_for
@@ -128,6 +130,88 @@ def test_shamir_recovery_without_inventory(shamir, tmp_path):
     assert (finished.record["redundant"], finished.details("forced")) == (True, [True, True])
     space = next(check for check in finished.record["checks"] if check["name"] == "free space on every node")
     assert space["result"] == "not checked"
+
+
+@contextmanager
+def resolve_localhost(*hosts: str) -> Iterator[None]:
+    """Simulate a DNS name with these loopback addresses."""
+    resolve = socket.getaddrinfo
+
+    def resolve_all(host, *arguments, **options):
+        names = hosts if host == "localhost" else (host,)
+        return [address for name in names for address in resolve(name, *arguments, **options)]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(socket, "getaddrinfo", resolve_all)
+        yield
+
+
+@contextmanager
+def name_with_two_addresses(first: VaultNode, second: VaultNode) -> Iterator[str]:
+    """Yield a URL whose host name has one address for each node."""
+    with (
+        balance_connections([first]) as port,
+        balance_connections([second], "127.0.0.2", port),
+        resolve_localhost("127.0.0.1", "127.0.0.2"),
+    ):
+        yield f"https://localhost:{port}"
+
+
+def add_ipv6_listener(node: VaultNode) -> None:
+    config = json.loads(node.config_file.read_text())
+    addresses = {"address": f"[::1]:{node.port}", "cluster_address": f"[::1]:{node.cluster_port}"}
+    config["listener"] = [config["listener"], {"tcp": {**config["listener"]["tcp"], **addresses}}]
+    write_private(node.config_file, json.dumps(config).encode())
+
+
+def test_address_of_several_nodes_is_recognized(lab, lost, tmp_path):
+    add_ipv6_listener(lost.cluster.nodes[2])
+    lost.cluster.start()
+    first, second, third = nodes = lost.cluster.nodes
+    certificate = lab.authority.issue("balancer")
+    recovery = Recovery.of(lost, tmp_path, hosts=False)
+    several = "has more than one Vault server behind it"
+
+    def assert_refused(outcome, cause):
+        assert (outcome.rc, outcome.failed_step) == (2, Step.PLAN), outcome.output
+        assert cause in outcome.output
+        assert [node.health() for node in nodes] == [501] * 3
+
+    def assert_accepted(*urls, **settings):
+        planned = recovery.run(check=True, nodes=list(urls), **settings)
+        assert (planned.rc, planned.action) == (0, "initialize"), planned.output
+
+    with balance_connections(nodes) as port:
+        url = f"https://127.0.0.1:{port}"
+        assert_refused(recovery.run(nodes=[url]), f"{url} {several}")
+        assert_accepted(url, accept_risks=["addresses"])
+    with name_with_two_addresses(first, second) as url:
+        assert_refused(recovery.run(nodes=[url]), f"{url} {several}")
+    with name_with_two_addresses(first, first) as url:
+        assert_accepted(url)
+    with resolve_localhost("::1", "127.0.0.1"):
+        assert_accepted(f"https://localhost:{third.port}")
+    with balance_connections([first]) as port:
+        url = f"https://127.0.0.1:{port}"
+        assert_accepted(url, second.address, third.address)
+        with_hosts = Recovery.of(lost, tmp_path)
+        *others, last = with_hosts.settings.hosts
+        refused = with_hosts.run(hosts=[*others, last._replace(url=url)])
+        assert_refused(refused, f"{first.address} (vault-1) and {url} (vault-3) reach the same Vault server")
+        assert not refused.commands
+    with balance_requests([first], certificate, instances=2) as port:
+        assert_accepted(f"https://127.0.0.1:{port}")
+
+    # If the balancer ends TLS, empty nodes answer alike.
+    with balance_requests(nodes, certificate) as port:
+        url = f"https://127.0.0.1:{port}"
+        for step in (Step.INITIALIZE, Step.PLAN):
+            failed = recovery.run(nodes=[url])
+            assert (failed.failed_step, failed.code) == (step, Code.SHARED_ADDRESS), failed.output
+            assert f"{url} {several}" in failed.output
+            assert "sys/health answered in turn" in failed.output
+            assert "move its data aside" in failed.output
+            assert "safety snapshot" not in failed.output
 
 
 def start_with_one_voter(cluster):

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import hashlib
+import io
 import itertools
 import json
 import random
@@ -20,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import download
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
@@ -351,6 +353,20 @@ def test_reports_a_destroyed_secret_id(run: BackupJob, small: VaultCluster) -> N
     assert credentials["secret_id"] not in json.dumps(report.to_dict()) + run.metrics.read_text()
     assert run.names == [[], []]
     assert run.metric('last_run_result{result="failed"}') == 1
+
+
+def test_reports_a_token_that_is_bound_to_another_network(run: BackupJob, small: VaultCluster, tmp_path: Path) -> None:
+    bound = {"token_bound_cidrs": ["192.0.2.0/24"]}
+    issued = small.client().write_data("auth/approle/role/snapshot/secret-id", data=bound)
+    vault = {**run.config["vault"], "secret_id": issued["data"]["secret_id"]}
+    report = run.run(vault=vault)
+    assert report.result == "failed"
+    assert "Vault accepted the login, but refuses the new token" in report.problem
+    assert "policies" not in report.problem
+    write_private(tmp_path / "agent.json", json.dumps({**run.config, "vault": vault}).encode())
+    output = io.StringIO()
+    assert cli.main(["snapshot", "--config", str(tmp_path / "agent.json"), "--check-login"], {}, output, output) != 0
+    assert "token_bound_cidrs" in output.getvalue()
 
 
 @pytest.mark.extra

@@ -33,6 +33,7 @@ class Code(Enum):
     REMOVED = "removed"
     SEAL_FAILED = "seal_failed"
     SERVER_ERROR = "server_error"
+    SHARED_ADDRESS = "shared_address"
     WRITE_CONFLICT = "write_conflict"
 
 

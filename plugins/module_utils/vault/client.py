@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import time
 import zlib
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -322,6 +322,13 @@ class VaultClient:
             # Go's HTTP server returns this for a plain HTTP request on a TLS port.
             raise from_response(response, "GET", self._transport.endpoint, path)
         return response.status_code, parse_body(response.content, "GET", path, self._transport.endpoint) or {}
+
+    def read_health_anew(self) -> tuple[int, dict[str, Any], Mapping[str, str]]:
+        """Return the status, the JSON object and the headers of sys/health on a new connection. Raises VaultError."""
+        self._transport.session.close()
+        response = self._transport.send("GET", "/v1/sys/health", raise_exception=False)
+        body = parse_body(response.content, "GET", "sys/health", self._transport.endpoint)
+        return response.status_code, body or {}, response.headers
 
     def get_optional(self, path: str) -> Optional[dict[str, Any]]:
         """Return the response, or None if the server version, token or state does not allow the request."""

@@ -49,6 +49,13 @@ class Route:
                 f"https://{kubernetes['statefulset']}-0.{kubernetes['statefulset']}-internal:8200."
             )
 
+    @property
+    def destination(self) -> Optional[tuple[str, int]]:
+        """The host and the port to connect to. None if kubectl or a function makes the connection."""
+        if self._kubernetes or self._custom_connect:
+            return None
+        return self._resolve.get(self._address, self._address)
+
     def configure(self, session: Any) -> None:
         """Make a `requests` session use this route."""
         if self.is_direct and not self._tls_server_name:

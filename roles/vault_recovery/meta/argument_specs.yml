@@ -217,7 +217,7 @@ argument_specs:
           - The default is C(address) in the nodes' C(vault_server_seal_options). An empty string skips the check.
         type: str
       vault_recovery_accept_risks:
-        description: Kinds of risks that do not stop the recovery. The kinds are audit, seal_key, key_shares, leases and clock.
+        description: Kinds of risks that do not stop the recovery. The kinds are audit, seal_key, key_shares, leases, clock and addresses.
         type: list
         elements: str
         default: []

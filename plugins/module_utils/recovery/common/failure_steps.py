@@ -19,6 +19,7 @@ from ..engine.run import Failure, Operation, Run
 from ..engine.step import BaseStep, OnHosts, Work, skip_passed
 from ..report.diagnosis import explain_failure
 from ..report.record import FAILED
+from .address_check import describe_addresses
 from .end_steps import end_run
 
 
@@ -31,6 +32,10 @@ def describe_failure(context: Context, step: BaseStep, error: CustodesError, tit
     has_known_cause = error.cause in (Code.KEY_SHARE_REFUSED, Code.NOT_RESTORED)
     if has_new_data and not has_known_cause:
         _add_symptoms(context, failure, error)
+    # Nodes that answered alike during the preflight may differ after a change.
+    may_hide_nodes = step.number in (3, 4, 5) and error.cause is not Code.SHARED_ADDRESS
+    if may_hide_nodes and (problem := describe_addresses(context, context.running)):
+        failure.message = f"{context.hide(problem)} Symptom: {failure.message}"
     return failure
 
 

@@ -299,5 +299,5 @@ def normalize_lists(options: Mapping[str, Any]) -> dict[str, Any]:
     return {**options, **lists}
 
 
-STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock")
+STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock", "addresses")
 """Kinds of risks that can stop a recovery until the operator accepts them."""

@@ -12,6 +12,7 @@ from typing import Any
 from ...base.errors import CustodesError, QuorumError
 from ...vault.client import VaultClient
 from ..common import lock_steps
+from ..common.address_check import check_addresses
 from ..common.login_check import login_problems
 from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes
@@ -71,6 +72,7 @@ def _make_plan(context: Context, retries: int) -> Plan:
 def plan(context: Context) -> None:
     """Check that the quorum is lost and that the login is well-formed, and show the plan."""
     settings, run = context.settings, context.run
+    check_addresses(context, context.nodes)
     found = _make_plan(context, retries=1)
     context.journal.get(QuorumRun).plan = found
     # The other hosts are unreachable, or need no change.

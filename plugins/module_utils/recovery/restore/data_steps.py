@@ -21,6 +21,7 @@ from ...snapshot.passport import get_passport
 from ...vault import generate_root, operator
 from ...vault.client import VaultClient
 from ...vault.cluster import read_cluster, wait_for
+from ..common.address_check import check_addresses
 from ..engine.context import Context
 from ..engine.journal import INIT_FILE, check_lock
 from ..report.summary import BEGIN_RESTORE
@@ -41,6 +42,8 @@ def initialize(context: Context) -> None:
         shares = max(len(context.settings.shares), 1) if shamir else 1
         check_unused(file)
         _create_cluster(context, first, shares)
+        # Behind a proxy that ends TLS, the nodes differ only now.
+        check_addresses(context, context.nodes[:1])
     elif context.run.action == INITIALIZE:
         context.record("The first node was already initialized", {"initializing": False})
         raise RecoveryError(

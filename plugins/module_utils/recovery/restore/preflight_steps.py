@@ -30,6 +30,7 @@ from ...vault.addresses import spelled_as
 from ...vault.cluster import read_cluster
 from ...vault.products import common_product
 from ..common import lock_steps
+from ..common.address_check import check_addresses
 from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes, read_ca
 from ..engine.pod_locks import check_pods
@@ -139,6 +140,7 @@ def plan(context: Context) -> None:
     progress = context.journal.get(RestoreRun)
     context.save({"stopped": stopped_nodes(context.state, context.observe())})
     _check_transit(context)
+    check_addresses(context, context.running)
     _identify(context)
     result = context.clean(_make_plan(context))
     run.action = result["action"]
