@@ -13,6 +13,8 @@ version_added: 1.0.0
 description:
   - Writes an ACL policy that allows a token to take a snapshot, to read the configuration that the manifest records,
     and to revoke itself. The policy does not allow reading secrets or changing anything else.
+  - For the metrics, the policy also allows reading the issuers, roles and CRL settings of the PKI mounts that the
+    module's token can list.
   - If O(role) is set, the module also enables the AppRole auth method if necessary, and writes an AppRole whose tokens
     have only that policy. For other auth methods, add O(policy) to your own role.
 author: the custodes.security_dr authors (@custodes)

@@ -120,7 +120,7 @@ def test_a_listener_certificate_from_the_cluster_itself_is_found(world):
     connection = Connection(f"https://127.0.0.1:{port}", str(world.directory / "ca"), proxies={})
     findings = assess(connection, {"token": world.origin.root_token}, {})["findings"]
 
-    assert [(one["id"], one["checked"]) for one in findings if one["id"] != "no_audit_device"] == [
+    assert [(one["id"], one["checked"]) for one in findings if one["id"].startswith("certificate_")] == [
         ("certificate_expires", True),
         ("certificate_from_cluster", True),
     ]

@@ -7,17 +7,21 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
+import time
 import uuid
 from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import pki_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     FileError,
     ProtectionError,
+    VaultApiError,
     VaultAuthError,
     VaultPermissionError,
 )
@@ -49,10 +53,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.listing import list_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
+from lab.binaries import server
 from lab.cloud import SeaweedFS
 from lab.debian import install_programs
 from lab.estate import ADMINISTRATOR_POLICY
 from lab.pki import write_private
+from lab.processes import wait_for
 from lab.receiver import Receiver
 from lab.restored import node_options
 
@@ -121,9 +127,9 @@ class User:
         auth.authenticate(client, login, {})
         return client
 
-    def back_up(self, result, directory):
+    def back_up(self, result, directory, **options):
         vault = {"url": self.root.connection.url, "ca_cert": str(self.cluster.ca_file)}
-        config = {"destinations": result["stores"], "recovery_role": "auth/custodes/role/recovery"}
+        config = {"destinations": result["stores"], "recovery_role": "auth/custodes/role/recovery", **options}
         login = access.issue_login(self.root, "snapshot")
         report = run_job({**config, "vault": {**vault, **login}, "state_directory": str(directory)}, {})
         assert report.ok, report.problem
@@ -276,12 +282,15 @@ def test_a_new_kit_leaves_the_login_of_the_old_kit_valid(user):
 
 def test_identical_objects_are_adopted_and_the_role_keeps_the_mark(user):
     user.protect()
-    text = approle.snapshot_policy("auth/custodes/role/recovery")
+    text = approle.plan_snapshot_policy(user.root, "auth/custodes/role/recovery")
     assert not approle.set_policy(user.root, "custodes-snapshot", text, write=True)
+    earlier = approle.snapshot_policy("auth/custodes/role/recovery")
+    assert approle.set_policy(user.root, "custodes-snapshot", earlier, write=True)
+    assert MARK in user.root.request("GET", "sys/policies/acl/custodes-snapshot")["data"]["policy"]
     marked = user.list_objects()
     for path in ("mounts/custodes/tune", "auth/custodes/tune"):
         user.root.request("POST", f"sys/{path}", json={"description": "mine"})
-    user.root.request("POST", "sys/policies/acl/custodes-snapshot", json={"policy": text})
+    user.root.request("POST", "sys/policies/acl/custodes-snapshot", json={"policy": earlier})
     assert user.protect()["changed"]
     assert user.list_objects() == marked
     assert MARK in user.root.request("GET", "sys/policies/acl/custodes-snapshot")["data"]["policy"]
@@ -356,6 +365,160 @@ def test_the_usual_policy_of_an_administrator_is_enough_for_every_verdict(user, 
     assert user.list_secret_ids("snapshot") == before
     assert not user.protect(token=token)["changed"]
     assert access.choose_assessment_login(user.root) is None
+
+
+class Pki:
+    """Creates PKI mounts and namespaces, and reads what the backup exports about them."""
+
+    def __init__(self, user, directory):
+        self.user, self.directory, self.created = user, directory, []
+
+    def write(self, path, **body):
+        return self.user.root.request("POST", path, json=body).get("data")
+
+    def create(self, path, **body):
+        self.write(path, **body)
+        self.created.insert(0, path)
+
+    def mount(self, name, namespace="", **config):
+        self.create(f"{namespace}sys/mounts/{name}", type="pki", config={"max_lease_ttl": "87600h", **config})
+
+    def root(self, mount, name, days):
+        options = {"common_name": name, "issuer_name": name, "key_type": "ec", "ttl": f"{days * 24}h"}
+        return self.write(f"{mount}/root/generate/internal", **options)
+
+    def role(self, mount, name, **options):
+        self.write(f"{mount}/roles/{name}", allow_any_name=True, key_type="ec", **options)
+
+    def export(self, result):
+        """Return the warnings of a backup, and its samples by name, mount, issuer and role."""
+        file = self.directory / "metrics.prom"
+        report = self.user.back_up(result, self.directory, metrics_file=str(file))
+        samples = {}
+        for name, text, value in re.findall(
+            r"(?m)^vault_pki_(\w+?)(?:_timestamp_seconds)?{(.*)} (.*)", file.read_text()
+        ):
+            labels = dict(re.findall(r'(\w+)="(.*?)"', text))
+            key = " ".join(filter(None, map(labels.get, ("mount", "issuer", "role"))))
+            samples.setdefault(name, {})[key] = float(value)
+        return [warning for warning in report.warnings if "PKI" in warning], samples
+
+    def assess(self, login):
+        findings = assess(self.user.root.connection, login, {})["findings"]
+        return [one for one in findings if one["id"].startswith("pki_")]
+
+
+@pytest.fixture
+def pki(user, tmp_path, monkeypatch):
+    monkeypatch.setattr(pki_metrics, "TIME_LIMIT", 120)
+    pki = Pki(user, tmp_path)
+    yield pki
+    for path in pki.created:
+        user.root.request("DELETE", path)
+        if "sys/namespaces/" in path:
+            parent, _separator, name = path.rpartition("/")
+            wait_for("the deletion of a namespace", lambda: f"{name}/" not in list_keys(user.root, parent))  # noqa: B023
+
+
+def count_days(samples):
+    return {key: value and round((value - time.time()) / 86400) for key, value in samples.items()}
+
+
+@pytest.mark.both_products
+def test_the_backup_and_the_assessment_see_the_deadlines_of_the_pki(user, pki):
+    for name in ("root", "team/issuing", "empty"):
+        pki.mount(name, default_lease_ttl="240h")
+    pki.mount("capped", default_lease_ttl="24h", max_lease_ttl="2400h")
+    parent = pki.root("root", "parent", 200)
+    pki.root("root", "unused", 1)
+    pki.write("root/issuer/parent", issuer_name="parent", leaf_not_after_behavior="permit")
+    pki.write("root/config/crl", auto_rebuild=True)
+    # The intermediate outlives its parent, whose certificate becomes an issuer without a key.
+    request = pki.write("team/issuing/intermediate/generate/internal", common_name="child", key_type="ec")
+    signed = pki.write("root/root/sign-intermediate", csr=request["csr"], ttl="9600h")
+    pki.write("team/issuing/intermediate/set-signed", certificate=f"{signed['certificate']}\n{parent['certificate']}")
+    pki.write("team/issuing/issuer/default", issuer_name="child")
+    pki.write("team/issuing/config/crl", disable=True)
+    pki.role("team/issuing", "mount-default")
+    pki.role("team/issuing", "role-maximum", max_ttl="48h")
+    pki.role("team/issuing", "orphan", issuer_ref="deleted")
+    for name, days in (("main", 90), ("short", 2), ("cut", 3)):
+        pki.root("capped", name, days)
+    pki.write("capped/issuer/cut", issuer_name="cut", leaf_not_after_behavior="truncate")
+    pki.role("capped", "served", ttl="1200h")
+    pki.role("capped", "refused", ttl="720h", issuer_ref="short")
+    pki.role("capped", "shortened", ttl="720h", issuer_ref="cut")
+    pki.write("capped/config/crl", expiry="1s")
+    user.root.request("GET", "capped/crl/rotate")
+    expired_at = time.time() + 1
+
+    result = user.protect()
+    wait_for("the expiry of the CRL", lambda: time.time() > expired_at)
+    warnings, samples = pki.export(result)
+
+    assert warnings == []
+    assert count_days(samples["issuer_usable_until"]) == {
+        "root/ parent": 200,
+        "team/issuing/ child mount-default": 190,
+        "team/issuing/ deleted orphan": 0,
+        "capped/ main served": 40,
+        "capped/ short refused": -28,
+        "capped/ cut shortened": -27,
+    }
+    assert count_days(samples["issuer_expiry"])["capped/ cut shortened"] == 3
+    expired = dict.fromkeys(("capped/ main", "capped/ short", "capped/ cut"), 0)
+    assert count_days(samples["crl_next_update"]) == {"root/ parent": 3, "root/ unused": 3, **expired}
+    assert {key for key, value in samples["crl_overdue"].items() if value} == set(expired)
+    assert samples["read_success"] == dict.fromkeys(("*", "root/", "team/issuing/", "empty/", "capped/"), 1)
+    for role in ("served", "shortened"):
+        assert pki.write(f"capped/issue/{role}", common_name="a")["certificate"]
+    for path in ("capped/issue/refused", "team/issuing/issue/orphan"):
+        with pytest.raises(VaultApiError):
+            pki.write(path, common_name="a")
+    backup = user.log_in(access.issue_login(user.root, "snapshot"))
+    for method, path in (("POST", "capped/issue/served"), ("GET", "capped/crl/rotate"), ("GET", "old/roles/db")):
+        with pytest.raises(VaultPermissionError):
+            backup.request(method, path)
+
+    admin = connect(user.cluster, create_token(user, ADMINISTRATOR_POLICY))
+    assert {one["checked"] for one in pki.assess({"token": admin.token})} == {False}
+    *issuers, crl = pki.assess(access.choose_assessment_login(admin))
+    assert [re.search(r"the role (\w+)", one["message"])[1] for one in issuers] == ["orphan", "refused", "shortened"]
+    assert (crl["id"], crl["checked"]) == ("pki_crl_expires", True)
+    pki.write("capped/config/crl", expiry="1h")
+    fix = pki.assess({"token": user.root.token})[-1]["fix"]
+    environment = {
+        "VAULT_TOKEN": user.root.token,
+        "VAULT_CACERT": str(user.cluster.ca_file),
+        "HOME": str(pki.directory),
+    }
+    command = re.sub(r"(^|&& )(vault|bao) ", rf"\1{user.cluster.server.path} ", fix)
+    subprocess.run(["/bin/sh", "-c", command], env=environment, check=True)
+    assert {one["id"] for one in pki.assess({"token": user.root.token})} == {"pki_issuer_expires"}
+
+
+@pytest.mark.both_products
+def test_a_pki_mount_that_the_policy_lacks_is_not_seen_until_the_next_run(user, pki):
+    result, namespace = user.protect(), ""
+    if server().product == "OpenBao":
+        pki.create("sys/namespaces/outer")
+        pki.create("outer/sys/namespaces/inner")
+        namespace = "outer/inner/"
+    for prefix, name in (("", "new"), (namespace, "other")):
+        pki.mount(name, prefix)
+        pki.root(prefix + name, "ca", 100)
+        pki.role(prefix + name, "web")
+
+    warnings, samples = pki.export(result)
+    assert len(warnings) == 1
+    assert samples == {"read_success": {"*": 1, "new/": 0, "outer/*" if namespace else "other/": 0}}
+
+    warnings, samples = pki.export(user.protect())
+    assert warnings == []
+    assert count_days(samples["issuer_usable_until"]) == {"new/ ca web": 68, f"{namespace}other/ ca web": 68}
+    assert set(samples["crl_next_update"]) == {"new/ ca", f"{namespace}other/ ca"}
+    assert len(pki.assess(access.borrow_backup_login(user.root))) == 2
+    assert not user.protect()["changed"]
 
 
 def test_a_kit_that_cannot_be_written_leaves_no_secret_id(user, monkeypatch):

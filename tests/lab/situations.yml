@@ -458,6 +458,30 @@ situations:
     series:
       vault_snapshot_escrow_outdated: [0, 1, 0]
 
+  - alert: VaultPkiIssuerExpiring
+    fault: In 29 days, a role's certificates would outlive their issuer
+    near_miss: They would in 31 days
+    threshold: remaining time
+    job: node
+    series:
+      'vault_pki_issuer_usable_until_timestamp_seconds{mount="pki/",behavior="err"}': ["fault+9000000", "fault+2505600", "fault+2678400"]
+
+  - alert: VaultPkiCrlExpiring
+    fault: An overdue CRL expires in one day
+    near_miss: Vault will rebuild it
+    threshold: remaining time
+    job: node
+    series:
+      'vault_pki_crl_next_update_timestamp_seconds{mount="pki/"}': ["fault+259200", "fault+86400", "fault+86400"]
+      'vault_pki_crl_overdue{mount="pki/"}': [0, 1, 0]
+
+  - alert: VaultPkiNotSeen
+    fault: The backup cannot read a PKI mount
+    near_miss: It can
+    job: node
+    series:
+      'vault_pki_read_success{mount="pki/"}': [1, 0, 1]
+
   - alert: VaultRestoreTestFailed
     fault: A restore test fails
     near_miss: A restore test passes

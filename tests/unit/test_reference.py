@@ -9,12 +9,13 @@ import re
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import metrics as snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import standby
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import pki_metrics, standby
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import METRICS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary as recovery
 from lab.situations import read_rules
 
@@ -36,8 +37,12 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
         "baseline": {"written": "2026-11-27T20:00:00Z"},
         "delivery": dict.fromkeys(detection._DELIVERY, 1),
     }
+    deadlines = pki.Deadlines(
+        [], [pki.IssuerDeadline("a", "b", "c", 1, 1)], [pki.CrlDeadline("a", "b", 1, True, True, 1)]
+    )
     exposition = (
         snapshot.render("success", {**run_metrics, "product": "OpenBao"}, [("s3", destination_metrics)])
+        + pki_metrics.render(deadlines)
         + detection.render(report, 1.0)
         + record.render_metrics([])
         + recovery.render_metrics({"status": "failed", "nodes": []}, 1.0)

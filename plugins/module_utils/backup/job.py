@@ -37,7 +37,7 @@ from ..vault.connection import Connection
 from ..vault.login_refusals import explaining_denials
 from ..vault.products import replication_problem
 from ..vault.survey import Survey
-from . import metrics, take
+from . import metrics, pki_metrics, take
 from .catalog import MAX_CLOCK_SKEW
 from .dependencies import read_dependencies
 from .download import Source
@@ -209,6 +209,8 @@ class _Run:
         self.state = State()
         self.state_error: NewerFormatError | None = None
         self.healthy_manifest: Manifest | None = None
+        self.pki_text: str | None = None
+        """The PKI metrics. None keeps those of the previous run."""
         self.uploads = [Upload(destination) for destination in settings.destinations]
 
     def load_state(self) -> None:
@@ -254,7 +256,11 @@ class _Run:
         skip_reason = self._get_skip_reason()
         if skip_reason:
             self._skip(skip_reason)
-            self._check_escrow(self._find_last_valid_manifest(), None)
+            last_valid = self._find_last_valid_manifest()
+            is_own_snapshot = (last_valid or {}).get("name") == (self.state.last_snapshot or {}).get("name")
+            if is_own_snapshot:
+                self.pki_text = None
+            self._check_escrow(last_valid, None)
             return
         previous = self._find_last_valid_manifest()
         auth.authenticate(client, self.settings.vault, self.environ)
@@ -273,6 +279,7 @@ class _Run:
                     partial(self._build_manifest, source),
                     self.state.read_back_is_due(self.settings.read_back_every),
                 )
+            self._read_pki(source.leader, snapshot.manifest)
         finally:
             self._remember()
             client.logout()
@@ -288,6 +295,15 @@ class _Run:
                     upload.maintain(partial(upload.prune, self.started, cluster_id, own_names, forget, newest))
                 upload.maintain(partial(upload.report_generations, newest))
         self._check_escrow(snapshot.manifest, previous)
+
+    def _read_pki(self, leader: VaultClient, manifest: Manifest) -> None:
+        if not self.settings.metrics_file:
+            return
+        # The snapshot shows this, so that a cluster without namespaces needs no permission to list them.
+        has_namespaces = "namespaces" in (manifest.get("key_counts") or {})
+        now = self.started.timestamp()
+        self.pki_text, warnings = pki_metrics.read(leader, now, self.settings.name, has_namespaces=has_namespaces)
+        self.report.warnings += warnings
 
     def _check_escrow(self, newest: Manifest | None, previous: Manifest | None) -> None:
         failed = [upload.destination for upload in self.uploads if upload.problem]
@@ -345,6 +361,8 @@ class _Run:
 
     def _skip(self, reason: str) -> None:
         self.report.result, self.report.skipped = "skipped", reason
+        # The host that takes the snapshots has newer values.
+        self.pki_text = ""
 
     def _get_skip_reason(self) -> str | None:
         """Return the reason to skip the run, if all required destinations have a recent snapshot."""
@@ -449,7 +467,9 @@ class _Run:
         except FileError as error:
             report.warnings.append(str(error))
         if path := self.settings.metrics_file:
-            _write_metrics(report, state, self.uploads, path, ended, self.settings.name, self.settings.rpo)
+            _write_metrics(
+                report, state, self.uploads, path, ended, self.settings.name, self.settings.rpo, self.pki_text
+            )
 
 
 def _read_valid_rpo(config: Mapping[str, Any]) -> float | None:
@@ -467,11 +487,20 @@ def _load_previous_state(config: Mapping[str, Any]) -> State:
 
 
 def _write_metrics(
-    report: Report, state: State, uploads: list[Upload], path: Path, ended: datetime, name: str, rpo: float | None
+    report: Report,
+    state: State,
+    uploads: list[Upload],
+    path: Path,
+    ended: datetime,
+    name: str,
+    rpo: float | None,
+    pki_text: str | None = None,
 ) -> None:
+    if pki_text is None:
+        pki_text = pki_metrics.read_previous(path)
     try:
         values = {"duration_seconds": report.duration, "rpo_seconds": rpo, "escrow_outdated": report.escrow_outdated}
-        textfile.write(path, metrics.describe_run(report.result, values, state, uploads, ended, name))
+        textfile.write(path, metrics.describe_run(report.result, values, state, uploads, ended, name) + pki_text)
     except FileError as error:
         report.warnings.append(f"Cannot write the metrics of this run: {error}")
 

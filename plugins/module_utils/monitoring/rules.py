@@ -23,7 +23,7 @@ _JOB_MATCHER = re.compile(r'\bjob(=~?)"([^"]*)"')
 _RESERVED = frozenset(
     {"alertname", "severity", "component", "prometheus", "instance", "job", "namespace", "pod", "name", "route"}
     | {"destination", "device", "integration", "mountpoint", "part", "reason", "rule", "status", "tenant", "vault"}
-    | {"backend"}
+    | {"backend", "mount", "issuer"}
 )
 _ABOUT_THIS_SERVER = ("Watchdog", "PrometheusNotIngesting")
 

@@ -15,10 +15,11 @@ from typing import Any, NamedTuple, Optional
 from ..base.errors import ProtectionError, VaultApiError, VaultPermissionError
 from ..base.times import parse_time
 from ..offline.node import CLIENT_ADDRESS
-from ..vault import approle, auth, voters
+from ..vault import approle, auth, pki_mounts, voters
 from ..vault.client import VaultClient
 from ..vault.listing import list_keys
 from ..vault.operator import find_missing_permissions
+from ..vault.survey import Survey
 from .names import AUTH_MOUNT, CANARY, KV_MOUNT, MARK, RECOVERY, RESTORE_TEST, ROLES, SNAPSHOT, get_policy_name
 from .names import get_role_path as role_path
 
@@ -127,7 +128,7 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
     kinds.update({f"{KV_MOUNT}/": "kv2", f"auth/{AUTH_MOUNT}/": "approle"})
     failover = {} if follows is None else _FAIL_OVER_TO_FOLLOWERS if follows else _FAIL_OVER_TO_STOPPED
     policies = {
-        SNAPSHOT: approle.snapshot_policy(recovery_role),
+        SNAPSHOT: approle.plan_snapshot_policy(client, recovery_role),
         RECOVERY: format_rules({**_SHARED, **_VERIFY, **failover, **_for_mounts(kinds, _REVIEW)}),
         RESTORE_TEST: format_rules({**_SHARED, "sys/quotas/rate-limit/*": "delete", **_for_mounts(kinds, _COUNT)}),
     }
@@ -196,8 +197,13 @@ def _plan_policies(client: VaultClient, policies: Mapping[str, str]) -> Iterator
             if current != text:
                 yield Change(f"{'Update' if current else 'Create'} {name}", path, {"policy": text})
         else:
-            is_same = re.sub(r"(?m)^\s*#.*|\s", "", current) == re.sub(r"(?m)^\s*#.*|\s", "", text)
+            without_pki = text.partition(approle.PKI_HEADING)[0]
+            is_same = _strip_layout(current) in (_strip_layout(text), _strip_layout(without_pki))
             yield Change(f"Adopt {name}", path, {"policy": text}) if is_same else name
+
+
+def _strip_layout(policy: str) -> str:
+    return re.sub(r"(?m)^\s*#.*|\s", "", policy)
 
 
 def _plan_roles(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iterator[Change | str]:
@@ -291,4 +297,7 @@ def borrow_backup_login(client: VaultClient) -> Optional[Login]:
 
 def choose_assessment_login(client: VaultClient) -> Optional[Login]:
     """Return the backup's login if the administrator cannot read all that the assessment needs. Raises VaultError."""
-    return borrow_backup_login(client) if find_missing_permissions(client, _ASSESS) else None
+    mounts = pki_mounts.find_mounts(Survey(client))
+    needed = {**_ASSESS, **pki_mounts.list_permissions(mounts)}
+    sees_all = not mounts.errors and not find_missing_permissions(client, needed)
+    return None if sees_all else borrow_backup_login(client)

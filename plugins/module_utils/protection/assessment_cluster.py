@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import socket
+import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -28,6 +29,7 @@ from ..base.untrusted import sanitize
 from ..pki import chain
 from ..pki.certificates import is_signed_by
 from ..pki.endpoints import Endpoint, fetch_peer_chain
+from ..pki.vault_deadlines import read_deadlines
 from ..snapshot.archive import SnapshotReader
 from ..snapshot.passport import Passport
 from ..vault import auth, generate_root
@@ -35,6 +37,7 @@ from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.health import NodeHealth, read_health
 from ..vault.login_refusals import find_token_refusal
+from ..vault.products import has_namespaces
 from ..vault.survey import Survey
 from . import names
 from .assessment_facts import Certificate, Cluster, Login, Mount, Unknown, Voters
@@ -101,6 +104,7 @@ def _describe(health: NodeHealth) -> Cluster:
         voters=unknown,
         mounts=unknown,
         login=unknown,
+        pki=unknown,
         generates_root=unknown,
         keys=unknown if problem else Unknown("The keys were not read."),
     )
@@ -146,12 +150,14 @@ def _read_with_login(
     lacks_mount = not isinstance(mounts, Unknown) and all(one.path != f"auth/{names.AUTH_MOUNT}/" for one in mounts)
     if needs_keys and cluster.storage in ("", "raft"):
         cluster = replace(cluster, keys=read(lambda _survey: read_present_keys(client), f"read on {SNAPSHOT_API}"))
+    read_pki = partial(read_deadlines, now=time.time(), has_namespaces=has_namespaces(cluster.product, cluster.version))
     return replace(
         cluster,
         voters=read(lambda survey: read_voters(survey.read, index), f"read on {AUTOPILOT}"),
         mounts=mounts,
         lacks_audit_device=read(lambda survey: not survey.read("sys/audit"), "read and sudo on sys/audit"),
         login=Login() if lacks_mount else read(_read_recovery_login, login_permission),
+        pki=mounts if isinstance(mounts, Unknown) else read(read_pki, "read on sys/mounts"),
     )
 
 

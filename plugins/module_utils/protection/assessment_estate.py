@@ -44,6 +44,16 @@ class Verdict:
     proven_at: float = 0
 
 
+@dataclass(frozen=True)
+class Finding:
+    """A problem. If `checked` is false, it could not be ruled out."""
+
+    id: str
+    message: str
+    fix: str = ""
+    checked: bool = True
+
+
 def rank(verdict: Verdict) -> tuple[int, float]:
     """Return the key that sorts verdicts from the best to the worst."""
     seconds = verdict.seconds_at_risk

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from ..backup.last_proof import LastProof
+from ..pki.vault_deadlines import Deadlines
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import Passport
 
@@ -147,6 +148,7 @@ class Cluster:
     is_local: bool = False
     certificates: Sequence[Certificate | Unknown] = ()
     lacks_audit_device: bool | Unknown = False
+    pki: Deadlines | Unknown = field(default_factory=Deadlines)
 
 
 @dataclass(frozen=True)

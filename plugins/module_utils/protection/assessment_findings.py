@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 from ..base.times import format_time
-from ..vault.products import OPENBAO
-from .assessment_estate import FAILS, SURVIVES, Estate
+from ..vault.products import OPENBAO, RESTORE_ADVISORIES, VAULT, find_restore_fix, parse_version
+from .assessment_estate import FAILS, SURVIVES, Estate, Finding
 from .assessment_facts import Certificate, Elector, Snapshot, Unknown
+from .assessment_pki import check_pki
 from .assessment_places import KEY_ARN
 from .assessment_standby import judge_standby
 
@@ -20,19 +20,10 @@ EXPIRY_WARNING = 30 * 86400
 """A certificate is reported this long before it expires, but only in the last third of its lifetime."""
 
 
-@dataclass(frozen=True)
-class Finding:
-    """A problem. If `checked` is false, it could not be ruled out."""
-
-    id: str
-    message: str
-    fix: str = ""
-    checked: bool = True
-
-
 def list_findings(estate: Estate) -> list[Finding]:
     """Return each finding once."""
-    return list(dict.fromkeys([*_check_cluster(estate), *_check_stores(estate), *_check_places(estate)]))
+    checks = (_check_cluster, _check_version, check_pki, _check_stores, _check_places)
+    return list(dict.fromkeys(finding for check in checks for finding in check(estate)))
 
 
 def _check_cluster(estate: Estate) -> Iterator[Finding]:
@@ -50,6 +41,21 @@ def _check_cluster(estate: Estate) -> Iterator[Finding]:
             yield Finding("certificate_expires", f"A listener's certificate: {certificate.reason}", checked=False)
         else:
             yield from _check_certificate(estate, certificate)
+
+
+def _check_version(estate: Estate) -> Iterator[Finding]:
+    product, version = estate.cluster.product, estate.cluster.version
+    if estate.has_other_storage:
+        return
+    if not product or not parse_version(version):
+        yield Finding("vulnerable_version", "Known vulnerabilities. The server's version is not known.", checked=False)
+    elif release := find_restore_fix(product, version):
+        condition = "With a Shamir seal and a plugin_directory, a" if product == VAULT else "A"
+        yield Finding(
+            "vulnerable_version",
+            f"{product} {version} has {RESTORE_ADVISORIES[product]}. {condition} forged snapshot can run code on the "
+            f"node that restores it. The first release with the fix is {release}.",
+        )
 
 
 def _check_sites(estate: Estate) -> Iterator[Finding]:

@@ -15,6 +15,7 @@ from ..base.page import Page
 from ..base.text import escape_line
 from .assessment_estate import FAILS, SOME, SURVIVES, UNKNOWN, VERDICTS, format_age
 from .assessment_fixes import PLACEHOLDER
+from .assessment_pki import CRL, ISSUER
 
 WIDTH = 100
 NAME = "vault-assessment"
@@ -65,6 +66,20 @@ def describe_placeholders(assessment: Mapping[str, Any]) -> str:
     return f"Replace {', '.join(words)} with your own." if words else ""
 
 
+def select_findings(assessment: Mapping[str, Any], *, is_brief: bool = False) -> tuple[list[Mapping[str, Any]], int]:
+    """Return the findings to show, and the number of those that a brief table leaves to the page.
+
+    Two findings can have the same message. A cluster can have many PKI mounts, of which the most urgent comes first.
+    """
+    findings = list({one["message"]: one for one in assessment["findings"]}.values())
+    if not is_brief:
+        return findings, 0
+    hidden = []
+    for name in (ISSUER, CRL):
+        hidden += [one for one in findings if one["id"] == name and one["checked"]][1:]
+    return [one for one in findings if one not in hidden], len(hidden)
+
+
 def format_table(assessment: Mapping[str, Any], *, is_brief: bool = False) -> Iterator[tuple[str, str]]:
     """Yield each line with its verdict, or with "". A command is never wrapped, so that it can be pasted.
 
@@ -95,17 +110,22 @@ def format_table(assessment: Mapping[str, Any], *, is_brief: bool = False) -> It
             yield from wrap(one["why"])
         if not is_brief:
             yield from wrap(describe_evidence(one))
-    if assessment["findings"]:
+    findings, hidden = select_findings(assessment, is_brief=is_brief)
+    if findings:
         yield "\nFINDINGS", ""
-    for one in assessment["findings"]:
+    for one in findings:
         yield from wrap(
             f"{'' if one['checked'] else 'Not checked: '}{one['message']} {fixes.get(one['fix'], '')}", "  - "
         )
+    if hidden:
+        yield f"  - {NAME}.html has {hidden} more about the PKI.", ""
     if fixes:
         yield "\nFIXES", ""
         yield from wrap(describe_placeholders(assessment), "")
+    shown = {one["fix"] for one in (*assessment["disasters"], *findings)}
     for command, number in fixes.items():
-        yield f"{number} {escape_line(command)}", ""
+        if command in shown:
+            yield f"{number} {escape_line(command)}", ""
     yield f"\n{summarize(assessment)}", ""
 
 
@@ -119,6 +139,7 @@ def render_page(assessment: Mapping[str, Any]) -> str:
         assessment=assessment,
         cluster=describe_cluster(assessment),
         summary=summarize(assessment),
+        findings=select_findings(assessment)[0],
         fixes=number_fixes(assessment),
         placeholders=describe_placeholders(assessment),
         styles=STYLES,

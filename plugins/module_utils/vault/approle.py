@@ -16,7 +16,9 @@ from ..base.times import parse_time, parse_timestamp
 from ..base.untrusted import DataError, check_types
 from .client import VaultClient
 from .listing import list_keys
+from .pki_mounts import find_mounts, list_permissions
 from .responses import invalid_response_error
+from .survey import Survey
 
 SNAPSHOT_POLICY = """\
 # Take a snapshot, and revoke the token.
@@ -38,6 +40,9 @@ path "sys/storage/raft/autopilot/state" { capabilities = ["read"] }
 path "sys/storage/raft/configuration" { capabilities = ["read"] }
 path "sys/ha-status" { capabilities = ["read"] }
 """
+
+PKI_HEADING = "# Read when the issuers and CRLs of the PKI mounts expire.\n"
+"""Start of the last part of the policy. Earlier releases did not write that part."""
 
 TOKEN_TTL, TOKEN_MAX_TTL = 3600, 4 * 3600
 """Token TTLs in seconds. Vault checks the token only when a request starts, so a download can outlast the token.
@@ -76,6 +81,19 @@ def snapshot_policy(recovery_role: Optional[str] = None) -> str:
     )
 
 
+def plan_snapshot_policy(client: VaultClient, recovery_role: Optional[str]) -> str:
+    """Return `snapshot_policy` with the rules for the PKI mounts that this token can see.
+
+    The backup reports a mount that is missing here, so a failed search is not an error.
+    """
+    permissions = {"sys/namespaces/": "list", **list_permissions(find_mounts(Survey(client)))}
+    rules = [
+        f'path {json.dumps(path, ensure_ascii=False)} {{ capabilities = ["{capability}"] }}\n'
+        for path, capability in permissions.items()
+    ]
+    return "".join([snapshot_policy(recovery_role), PKI_HEADING, *rules])
+
+
 def _call(client: VaultClient, method: str, path: str, body: Any = None, required: str = "") -> dict[str, Any]:
     """Return the ``data`` of a response. Raises VaultError, also for a wrong type or a missing `required` field."""
     data: dict[str, Any] = client.request(method, path, json=body).get("data") or {}
@@ -104,10 +122,13 @@ def set_policy(client: VaultClient, name: str, text: str, write: bool) -> bool:
     """Set the text of an ACL policy. Return whether it changes, even if `write` is False. Raises VaultError."""
     current = read_data(client, f"sys/policies/acl/{name}")
     # protect_vault marks its policies in a first comment line, which must stay.
-    if current is not None and re.sub(r"\A# Managed by .*\n", "", current.get("policy") or "") == text:
+    current_text = (current or {}).get("policy") or ""
+    mark = re.match(r"# Managed by .*\n", current_text)
+    marked_text = mark[0] + text if mark else text
+    if current_text == marked_text:
         return False
     if write:
-        client.request("PUT", f"sys/policies/acl/{name}", json={"policy": text})
+        client.request("PUT", f"sys/policies/acl/{name}", json={"policy": marked_text})
     return True
 
 

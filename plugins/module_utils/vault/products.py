@@ -39,6 +39,16 @@ DECLARATIVE_AUDIT_SINCE = {OPENBAO: (2, 4)}
 The leader removes a declared audit device that has no stanza in the leader's configuration (tested with 2.6 and 2.7).
 """
 
+NAMESPACES_SINCE = {OPENBAO: (2, 3)}
+"""First versions with namespaces. Vault has them only in its Enterprise edition."""
+
+RESTORE_ADVISORIES = {VAULT: "CVE-2026-105816", OPENBAO: "GHSA-j6wc-jpvg-xfxq"}
+"""Advisories on code execution through the plugin catalog of a restored snapshot."""
+
+RESTORE_FIXED_IN = {VAULT: ("2.1.2",), OPENBAO: ("2.6.3", "2.7.0")}
+ENTERPRISE_RESTORE_FIXED_IN = ("1.19.23", "1.20.17", "1.21.12", "2.1.2")
+"""The first release with the fix in each maintained series, oldest first. All later series have it."""
+
 COMPATIBLE_PRODUCTS = {((VAULT, (1, 14)), (OPENBAO, (2, 6)))}
 """Pairs of source and target versions for which a restore from one product to the other is known to work."""
 
@@ -91,6 +101,23 @@ def replication_problem(url: str, health: Mapping[str, Any]) -> Optional[str]:
 def has_declarative_audit(product: Optional[str], version: Optional[str]) -> bool:
     """Return whether the server's configuration defines its audit devices."""
     return _is_at_least(DECLARATIVE_AUDIT_SINCE, product, version)
+
+
+def has_namespaces(product: Optional[str], version: str) -> bool:
+    """Return whether the server supports namespaces. True for an unknown version."""
+    return not version or is_enterprise(version) or _is_at_least(NAMESPACES_SINCE, product, version)
+
+
+def find_restore_fix(product: str, version: str) -> Optional[str]:
+    """Return the nearest release that fixes the product's RESTORE_ADVISORIES, or None if this version has the fix."""
+    numbers = parse_version(version)
+    is_prerelease = bool(re.search(r"-(alpha|beta|rc|dev)", version))
+    for release in ENTERPRISE_RESTORE_FIXED_IN if is_enterprise(version) else RESTORE_FIXED_IN[product]:
+        fixed = parse_version(release)
+        if numbers[:2] <= fixed[:2]:
+            is_earlier = numbers < fixed or (numbers == fixed and is_prerelease)
+            return release if is_earlier else None
+    return None
 
 
 def parse_version(version: Optional[str]) -> tuple[int, ...]:

@@ -49,7 +49,8 @@ def grant(client: VaultClient, access: Access, *, write: bool) -> Grant:
     networks = [approle.parse_network(text, "secret_id_cidrs") for text in access.secret_id_cidrs]
     if role:
         approle.check_secret_id_ttl(client, mount, ttl)
-    changed = approle.set_policy(client, access.policy, approle.snapshot_policy(access.recovery_role), write)
+    policy = approle.plan_snapshot_policy(client, access.recovery_role)
+    changed = approle.set_policy(client, access.policy, policy, write)
     if not role:
         return Grant(changed)
     changed |= approle.enable(client, mount, write)

@@ -6,12 +6,17 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Any
+from functools import partial
+from typing import Any, TypeVar
 
 from ..base.errors import VaultApiError, VaultUnreachableError
+from ..net.deadline import TIMEOUTS_PER_REQUEST, SlowResponseError, finish_in_time
 from .client import VaultClient
 from .listing import Entries, list_entries
+
+_Result = TypeVar("_Result")
 
 
 class Survey:
@@ -31,6 +36,15 @@ class Survey:
     def read(self, path: str, **query: str) -> dict[str, Any]:
         """Return the ``data`` of a GET request."""
         return self._request("GET", path, params=query)
+
+    def read_start(self, path: str) -> bytes:
+        """Return the first chunk of a response that is not JSON, and discard the rest."""
+
+        def read() -> bytes:
+            with self._client.download(path, self._client.connection.timeout) as chunks:
+                return next(filter(None, chunks), b"")
+
+        return self._send(read)
 
     def write(self, path: str, **body: str) -> dict[str, Any]:
         """Return the ``data`` of a POST request."""
@@ -70,5 +84,23 @@ class Survey:
         time.sleep(seconds)
 
     def _request(self, method: str, path: str, **options: Any) -> dict[str, Any]:
+        response = self._send(partial(self._client.request, method, path, **options))
+        return dict(response.get("data") or {})
+
+    def _send(self, request: Callable[[], _Result]) -> _Result:
         self._sleep(0)
-        return dict(self._client.request(method, path, **options).get("data") or {})
+        return request()
+
+
+class StrictSurvey(Survey):
+    """A survey that also abandons a running request at its time limit."""
+
+    def _send(self, request: Callable[[], _Result]) -> _Result:
+        self._sleep(0)
+        remaining = self._deadline - time.monotonic()
+        try:
+            return finish_in_time(request, remaining / TIMEOUTS_PER_REQUEST)
+        except SlowResponseError as error:
+            raise VaultUnreachableError(f"The time limit of {self._time_limit:g} s was reached.") from error
+        except OSError as error:
+            raise VaultUnreachableError(f"A request failed: {error}.") from error

@@ -144,3 +144,61 @@ groups:
             Either the tests fail, or custodes-restore-test.timer does not start them. It is unknown whether the recent
             snapshots can be restored.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-restore-test-stale.md
+
+      - alert: VaultPkiIssuerExpiring
+        expr: vault_pki_issuer_usable_until_timestamp_seconds - time() < (30 * 86400)
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The issuer {{ $labels.issuer }} of {{ $labels.mount }} {{ if lt $value 0.0 }}can no longer serve its roles.{{ else }}can
+            serve its roles for only {{ $value | humanizeDuration }}.{{ end }}
+          description: >-
+            After that time, a new certificate{{ with $labels.role }} of the role {{ . }}{{ end }} would outlive the issuer or its chain.
+            Vault refuses it, or it is valid for less time than the role promises.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-issuer-expiring.md
+
+      # With the behavior truncate or permit, Vault issues certificates until the issuer expires.
+      - alert: VaultPkiIssuerExpiring
+        expr: >-
+          (vault_pki_issuer_usable_until_timestamp_seconds{behavior="err"} or vault_pki_issuer_expiry_timestamp_seconds)
+          - time() < (7 * 86400)
+        keep_firing_for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            The issuer {{ $labels.issuer }} of {{ $labels.mount }} {{ if lt $value 0.0 }}can no longer serve its roles.{{ else }}can
+            serve its roles for only {{ $value | humanizeDuration }}.{{ end }}
+          description: >-
+            After that time, clients{{ with $labels.role }} of the role {{ . }}{{ end }} cannot renew their certificates, or get
+            certificates that expire with the issuer's chain.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-issuer-expiring.md
+
+      # The values are those of the last backup. A CRL that was not overdue then has probably been rebuilt since.
+      # Only a warning, because a mount with Vault's defaults has an expired CRL, even if no client checks it.
+      - alert: VaultPkiCrlExpiring
+        expr: vault_pki_crl_next_update_timestamp_seconds - time() < (2 * 86400) and vault_pki_crl_overdue == 1
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The CRL of the issuer {{ $labels.issuer }} of {{ $labels.mount }} {{ if lt $value 0.0 }}has expired.{{ else }}expires
+            in {{ $value | humanizeDuration }}.{{ end }}
+          description: >-
+            Vault also serves an expired CRL. A client that checks it rejects every certificate of this issuer.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-crl-expiring.md
+
+      - alert: VaultPkiNotSeen
+        expr: vault_pki_read_success == 0
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The backup on {{ $labels.instance }} cannot read the PKI in {{ $labels.mount }}.
+          description: >-
+            No alert fires if an issuer or a CRL expires there. The snapshots are not affected. A new mount needs another run
+            of protect_vault.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-not-seen.md

@@ -261,3 +261,44 @@ tests:
       - expr: count by (cluster) (ALERTS{alertname="VaultStandbySiteLagging",alertstate="firing",cluster=~"current|outdated"})
         eval_time: 40m
         exp_samples: [{labels: '{cluster="outdated"}', value: 1}]
+
+  - name: An issuer pages if Vault will refuse a role, or if the issuer itself expires
+    interval: 1m
+    input_series:
+      - {series: 'vault_pki_issuer_usable_until_timestamp_seconds{issuer="fine",behavior="err"}', values: 3000000x10}
+      - {series: 'vault_pki_issuer_usable_until_timestamp_seconds{issuer="soon",behavior="err"}', values: 2000000x10}
+      - {series: 'vault_pki_issuer_usable_until_timestamp_seconds{issuer="refuses",behavior="err"}', values: 0x10}
+      - {series: 'vault_pki_issuer_expiry_timestamp_seconds{issuer="refuses",behavior="err"}', values: 500000x10}
+      - {series: 'vault_pki_issuer_usable_until_timestamp_seconds{issuer="shortens",behavior="truncate"}', values: 0x10}
+      - {series: 'vault_pki_issuer_expiry_timestamp_seconds{issuer="shortens",behavior="truncate"}', values: 2000000x10}
+      - {series: 'vault_pki_issuer_usable_until_timestamp_seconds{issuer="ends",behavior="permit"}', values: 0x10}
+      - {series: 'vault_pki_issuer_expiry_timestamp_seconds{issuer="ends",behavior="permit"}', values: 500000x10}
+    promql_expr_test:
+      - expr: count by (issuer, severity) (ALERTS{alertname="VaultPkiIssuerExpiring",alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{issuer="soon",severity="warning"}', value: 1}
+          - {labels: '{issuer="refuses",severity="warning"}', value: 1}
+          - {labels: '{issuer="refuses",severity="critical"}', value: 1}
+          - {labels: '{issuer="shortens",severity="warning"}', value: 1}
+          - {labels: '{issuer="ends",severity="warning"}', value: 1}
+          - {labels: '{issuer="ends",severity="critical"}', value: 1}
+
+  - name: The next update of a CRL passes between two backups
+    interval: 1m
+    input_series:
+      - {series: 'vault_pki_crl_next_update_timestamp_seconds{mount="rebuilt/",issuer="ca"}', values: 60x10}
+      - {series: 'vault_pki_crl_overdue{mount="rebuilt/",issuer="ca"}', values: 0x10}
+      - {series: 'vault_pki_crl_next_update_timestamp_seconds{mount="yearly/",issuer="ca"}', values: 9000000x10}
+      - {series: 'vault_pki_crl_overdue{mount="yearly/",issuer="ca"}', values: 1x10}
+      - {series: 'vault_pki_crl_next_update_timestamp_seconds{mount="pki/",issuer="ca"}', values: 60x10}
+      - {series: 'vault_pki_crl_overdue{mount="pki/",issuer="ca"}', values: 1x10}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: VaultPkiCrlExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, mount: pki/, issuer: ca}
+            exp_annotations:
+              summary: The CRL of the issuer ca of pki/ has expired.
+              description: Vault also serves an expired CRL. A client that checks it rejects every certificate of this issuer.
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-crl-expiring.md

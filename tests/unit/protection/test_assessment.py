@@ -9,6 +9,12 @@ from dataclasses import replace
 
 import pytest
 from ansible.parsing.splitter import parse_kv
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_deadlines import (
+    CrlDeadline,
+    Deadlines,
+    IssuerDeadline,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import assessment_report as report
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_estate import Estate
@@ -38,16 +44,16 @@ DENIED = Unknown("Permission denied.", "read on some/path")
 KEY = "arn:aws:kms:eu-west-1:111122223333:key/1234"
 LOGIN = Login("auth/custodes/role/recovery", 1, NOW - DAY)
 KEYS = get_passport({"passport": {"seal_type": "awskms", "key_id": KEY, "threshold": 3, "shares": 5}})
-KEYS.update(key_generation="g1", recovery_key_mark="r1", cluster_mark="c1", product="Vault", versions=["2.0.1"])
+KEYS.update(key_generation="g1", recovery_key_mark="r1", cluster_mark="c1", product="Vault", versions=["2.7.0"])
 KEYS["nodes"] = ["a", "b", "c"]
 SHAMIR_KEYS = {**KEYS, "seal_type": "shamir", "key_id": "", "key_generation": "g2"}
-MANIFEST = {"cluster_id": "id", "vault_version": "2.0.1", "dependencies": {"recovery_login": LOGIN._asdict()}}
+MANIFEST = {"cluster_id": "id", "vault_version": "2.7.0", "dependencies": {"recovery_login": LOGIN._asdict()}}
 NOTHING = NoSnapshot("There is no snapshot.")
 CLUSTER = Cluster(
     url="https://vault.example.com:8200",
     id="id",
     product="Vault",
-    version="2.0.1",
+    version="2.7.0",
     keys=KEYS,
     seal="awskms",
     voters=Voters(["a", "b", "c"]),
@@ -84,6 +90,14 @@ def sealed(seal, **changes):
     """Return the facts of a cluster and of its snapshot, which have the same keys."""
     keys = {**KEYS, "seal_type": seal, **changes}
     return {"seal": seal, "keys": keys, "shares": keys["shares"], "stores": snapshot(passport=keys)}
+
+
+def issuer_until(seconds):
+    return Deadlines(issuers=[IssuerDeadline("pki/", "ca", "web", NOW + seconds, NOW + 90 * DAY)])
+
+
+def crl_until(seconds, **state):
+    return Deadlines(crls=[CrlDeadline("pki/", "ca", NOW + seconds, expiry=3 * DAY, **state)])
 
 
 def recorded(login):
@@ -153,6 +167,41 @@ def test_another_cloud_is_offered_a_lock_only_if_it_needs_one_and_can_have_one(l
     found = row("credentials_stolen", stores=stores)
     assert (found["verdict"], bool(found["fix"])) == ("unknown", has_fix)
     assert row("credentials_stolen", stores=[replace(stores[0], lock=Unknown("Refused."))])["fix"] == ""
+
+
+@pytest.mark.parametrize(
+    ("product", "version", "fixed"),
+    [
+        ("Vault", "1.21.12", "2.1.2"),
+        ("Vault", "2.1.1", "2.1.2"),
+        ("Vault", "2.1.2", None),
+        ("Vault", "1.18.30+ent", "1.19.23"),
+        ("Vault", "1.20.16+ent.hsm", "1.20.17"),
+        ("Vault", "1.21.12+ent", None),
+        ("Vault", "2.0.9+ent", "2.1.2"),
+        ("OpenBao", "2.5.5", "2.6.3"),
+        ("OpenBao", "2.6.2", "2.6.3"),
+        ("OpenBao", "2.6.3", None),
+        ("OpenBao", "2.7.0-beta20260901", "2.7.0"),
+        ("OpenBao", "2.10.0", None),
+    ],
+)
+def test_a_vulnerable_version_is_a_finding_that_fails_no_run(product, version, fixed):
+    keys = {**KEYS, "product": product, "versions": [version]}
+    same = {"passport": keys, "manifest": {**MANIFEST, "vault_version": version}}
+    result = assess([*snapshot(**same), ESCROW], product=product, version=version, keys=keys)
+    found = [(one["id"], fixed in one["message"]) for one in result["findings"]]
+    assert found == ([("vulnerable_version", True)] if fixed else [])
+    assert next(one for one in result["disasters"] if one["id"] == "cluster_lost")["verdict"] == "survives"
+    assert report.find_failure({**assess(), "findings": result["findings"]}, "unknown") == ""
+
+
+def test_a_brief_table_shows_only_the_most_urgent_crl():
+    crls = [CrlDeadline(f"mount-{days}/", "ca", NOW + days * DAY, False, True, 3 * DAY) for days in (3, 1, 2)]
+    result = assess(pki=Deadlines(crls=crls))
+    brief, full = (str(list(report.format_table(result, is_brief=is_brief))) for is_brief in (True, False))
+    for text, expected in ((brief, [1]), (full, [1, 2, 3]), (report.render_page(result), [1, 2, 3])):
+        assert [days for days in (1, 2, 3) if f"mount-{days}/" in text] == expected
 
 
 def test_a_protected_cluster_survives_everything():
@@ -312,6 +361,15 @@ def test_verdict(disaster, facts, verdict, risk):
         ({"certificates": [Certificate("a", NOW, NOW + DAY, "pki/")]}, {"certificate_from_cluster": True}),
         ({"certificates": [Certificate("a", NOW, NOW + DAY, DENIED)]}, {"certificate_from_cluster": False}),
         ({"stores": store(region="eu-west-1")}, {"bucket_with_seal_key": True}),
+        ({"pki": DENIED}, {"pki_issuer_expires": False, "pki_crl_expires": False}),
+        ({"pki": Deadlines(unread_crls={"pki/": VaultError("Failed.")})}, {"pki_crl_expires": False}),
+        ({"pki": issuer_until(29 * DAY)}, {"pki_issuer_expires": True}),
+        ({"pki": issuer_until(31 * DAY)}, {}),
+        ({"pki": crl_until(DAY, is_automatic=True, is_overdue=False)}, {}),
+        ({"pki": crl_until(HOUR, is_automatic=True, is_overdue=True)}, {"pki_crl_expires": True}),
+        ({"pki": crl_until(3 * DAY, is_automatic=False, is_overdue=False)}, {"pki_crl_expires": True}),
+        ({"pki": crl_until(31 * DAY, is_automatic=False, is_overdue=True)}, {}),
+        ({"version": ""}, {"vulnerable_version": False}),
         ({"stores": store(shares_account=True)}, {"bucket_in_account": True}),
         ({"url": "https://x.elb.eu-west-1.amazonaws.com", **UNPLACED}, {"seal_key_in_region": True}),
         ({"url": "https://x.eu-north-1.elb.amazonaws.com", **UNPLACED}, {"bucket_in_region": True}),
