@@ -54,7 +54,7 @@ def _check_version(estate: Estate) -> Iterator[Finding]:
         yield Finding(
             "vulnerable_version",
             f"{product} {version} has {RESTORE_ADVISORIES[product]}. {condition} forged snapshot can run code on the "
-            f"node that restores it. The first release with the fix is {release}.",
+            f"node that restores it. Upgrade to {release} or later.",
         )
 
 
