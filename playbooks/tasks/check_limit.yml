@@ -1,4 +1,15 @@
 ---
+# Ansible skips a file that it cannot parse, and continues. If other sources have hosts, the filter's warning is enough.
+- name: Fail if Ansible cannot read the inventory
+  ansible.builtin.fail:
+    msg: "Cannot run this playbook: the inventory has no hosts. {{ __check_limit_inventory | join(' ') }} Nothing was done."
+  run_once: true
+  vars:
+    __check_limit_inventory: "{{ ansible_inventory_sources | custodes.security_dr._inventory_problems }}"
+  when:
+    - __check_limit_inventory | length > 0
+    - groups['all'] | length == 0
+
 # If a play has no hosts, Ansible skips the play and exits with status 0. If --limit excludes localhost, a recovery would
 # do nothing and look like a success. If --tags is used, the recovery would skip steps that later steps depend on.
 - name: Fail if --limit or --tags excludes required hosts or steps

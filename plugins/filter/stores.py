@@ -9,8 +9,10 @@ import os
 from collections.abc import Callable
 from typing import Any
 
+from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.prefixes import describe_stray_character
 
 DOCUMENTATION = r"""
 name: stores
@@ -52,7 +54,11 @@ _value:
 
 def stores(value: object, name: str = "stores", controller: bool = False) -> list[dict[str, Any]]:
     """Return the options of each store."""
-    return parse_stores(value, name, (lambda path: controller_path(os.path.expandvars(path))) if controller else None)
+    found = parse_stores(value, name, (lambda path: controller_path(os.path.expandvars(path))) if controller else None)
+    for store in found:
+        if warning := describe_stray_character(store, name):
+            Display().warning(warning)
+    return found
 
 
 class FilterModule:

@@ -49,7 +49,10 @@ def vault_ports(addresses: Iterable[str]) -> list[dict[str, Any]]:
     for address in addresses:
         parts = urlsplit(normalize_address(address))
         if not parts.hostname:
-            raise AnsibleFilterError(f"{address!r} is not a valid address of a Vault node. Use https://HOST:PORT.")
+            raise AnsibleFilterError(
+                f"{address!r} is not a valid address of a Vault node: it has no https:// and host. Set vault_api_addr "
+                "to https://HOST:PORT."
+            )
         ports = (parts.port, parts.port + 1) if parts.port else (80 if parts.scheme == "http" else 443, 8200, 8201)
         found += [{"host": parts.hostname, "port": port} for port in ports]
     return found

@@ -85,6 +85,14 @@ def test_run_that_is_limited_to_one_of_its_groups_does_not_succeed_idly(
     assert re.search(r"(unreachable|failed)=[1-9]", output), output
 
 
+def test_inventory_with_a_byte_order_mark_is_named_as_the_cause(tmp_path: Path) -> None:
+    inventory = tmp_path / "hosts.ini"
+    inventory.write_text("[vault]\nvault-1\n", encoding="utf-8-sig")
+    finished = Playbook({}, tmp_path / "run", inventory, str(ROOT / "playbooks/recover_vault.yml")).run()
+    assert finished.rc != 0
+    assert f"has no hosts. Ansible misreads the inventory {inventory}: line 1 begins with a" in finished.flat_output
+
+
 def test_snapshots_are_not_reported_as_deployed_without_hosts(tmp_path: Path) -> None:
     code, output = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"), "-e", "vault_snapshot_hosts=typo")
     assert code != 0

@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
@@ -132,6 +133,24 @@ def test_listing_stays_under_its_prefix(options: dict[str, Any]) -> None:
         put(open_store({**options, option: other}), SMALL, OLD)
     assert [one.name for one in open_store(options).list_snapshots()] == [NAME]
     assert [one.name for one in open_store({**options, option: parent}).list_snapshots()] == [OLD]
+
+
+def test_prefix_with_a_space_stays_reachable_and_is_named_as_the_cause(options: dict[str, Any], tmp_path: Path) -> None:
+    if "prefix" not in options:
+        assert open_store({**options, "path": options["path"] + " "}).label == options["path"]
+        return
+
+    def find(prefix: str) -> str:
+        with pytest.raises(CustodesError) as caught:
+            fetch([open_store({**options, "prefix": prefix})], "latest", tmp_path, 3, datetime.now(timezone.utc), True)
+        return str(caught.value)
+
+    put(open_store({**options, "prefix": "clean"}), SMALL)
+    assert "The prefix 'clean ' in the option prefix has a space" in find("clean ")
+    put(open_store({**options, "prefix": "spaced "}), SMALL)
+    assert [one.name for one in open_store({**options, "prefix": "spaced "}).list_snapshots()] == [NAME]
+    assert "has files under the prefix 'spaced '" in find("spaced")
+    assert "prefix" not in find("unused")
 
 
 def test_files_in_date_folders_are_listed_and_read(options: dict[str, Any]) -> None:

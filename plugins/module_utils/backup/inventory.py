@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from ..base.errors import FileError, RefusedError
+from ..base.text import escape_line
 from ..snapshot.manifest import is_manifest
 from ..snapshot.names import ESCROW_FOLDER, UNKNOWN_TIME, cluster_in_name, estimate_time, is_snapshot_name
 from ..stores.base import MAX_NAME_BYTES, Listing, Store, is_readable_name
@@ -95,6 +96,8 @@ def take_inventory(
         inventory.unread += [copy for copy in estimated if copy.entry.name not in names]
         unknown = [copy.entry.name for copy in timeless if limit and copy.entry.name not in names]
         inventory.ignored[store.label] = list(_describe(store, listings.get(store.label, Listing()), unknown))
+        if store.label in listings:
+            inventory.ignored[store.label] += _describe_prefix(store, listings[store.label])
     inventory.foreign.sort(key=order, reverse=True)
     inventory.unread.sort(key=order, reverse=True)
     return inventory
@@ -139,6 +142,12 @@ def _read_headers(copies: Sequence[Copy], wanted: int, before: datetime | None) 
             # A cron job with an expired token leaves an empty file in every run. Such files must not hide the others.
             wanted -= entry.taken_at != UNKNOWN_TIME and (before is None or entry.taken_at <= before)
         yield replace(copy, entry=entry)
+
+
+def _describe_prefix(store: Store, listing: Listing) -> list[str]:
+    describe = getattr(store, "describe_prefix", None)
+    warning = describe(is_empty=not listing.sizes) if describe else None
+    return [f"Check the store {escape_line(store.label)}. {warning}"] if warning else []
 
 
 def _describe(store: Store, listing: Listing, unknown: Sequence[str]) -> Iterator[str]:

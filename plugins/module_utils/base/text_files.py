@@ -15,6 +15,9 @@ _ENCODINGS = (
     (rb"\xfe\xff|(?:\0[\t-~]){2}", "utf-16-be"),
 )
 
+_PADDING = " \t\n\v\f\r\x85\xa0\u2028\u2029\u202f\u205f\u2060\u3000\ufeff" + "".join(map(chr, range(0x2000, 0x2010)))
+_QUOTE_PAIRS = ('""', "''", "\u201c\u201d", "\u2018\u2019", "\u201e\u201c")
+
 
 def detect_encoding(data: bytes) -> str:
     """Return the name of the codec for a file. Its first four bytes are enough. The codec keeps a BOM."""
@@ -58,3 +61,11 @@ def select_certificates(text: str) -> str:
     """Return each certificate of a PEM text once, without the private key that the text may also have."""
     blocks = re.findall(r"(?s)-----BEGIN (?:TRUSTED )?CERTIFICATE-----.*?CERTIFICATE-----", text)
     return "".join(f"{block}\n" for block in dict.fromkeys(blocks))
+
+
+def trim_pasted(text: str) -> str:
+    """Return a name or an address without the blanks, zero-width characters and quotes that a copy brings along."""
+    value = repair_text(text).strip(_PADDING)
+    if len(value) > 1 and value[0] + value[-1] in _QUOTE_PAIRS:
+        return value[1:-1].strip(_PADDING)
+    return value

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 
-from ..base.secret_values import clean_secret
+from ..base.text_files import trim_pasted
 
 _END = r"/*(?:[?#].*)?"
 _STATUS = r"/-/(?:ready|healthy)"
@@ -33,9 +33,7 @@ def normalize_address(text: str, server: str = "vault") -> str:
         server: vault, prometheus or alertmanager. For any other server, the whole path stays. Only Vault has a default
             scheme, https, and only for HOST:PORT.
     """
-    address = clean_secret(text)
-    if address[:1] in ("'", '"') and address[-1] == address[0]:
-        address = address[1:-1]
+    address = trim_pasted(text)
     if server == "vault" and re.match(r"(?:[\w.-]+|\[[\w:.]+\]):\d+(?:/|$)", address):
         address = f"https://{address}"
     # With an @, a slash may be part of a password. Nothing is cut then, so that the address is still refused.

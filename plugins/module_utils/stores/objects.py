@@ -9,7 +9,7 @@ import json
 import os
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from datetime import datetime
 from types import SimpleNamespace
 from typing import Any, Optional
@@ -31,6 +31,7 @@ from .base import (
     sort_newest_first,
 )
 from .options import TIMEOUT
+from .prefixes import describe_stray_character, list_lookalikes
 
 LOCK_PREFIX = LOCK.partition("{")[0]
 
@@ -128,6 +129,20 @@ class ObjectStore(ABC):
                 listing.sizes[name] = size
         listing.folders = sorted(skipped)
         return listing
+
+    def describe_prefix(self, *, is_empty: bool) -> Optional[str]:
+        """Return a warning if the prefix has a stray character, or if it is empty and a lookalike has files."""
+        if warning := describe_stray_character(self.options, "the option prefix"):
+            return warning
+        # The credentials may be limited to the store's own prefix.
+        with suppress(StoreError):
+            for other in list_lookalikes(self.prefix.rstrip("/")) if is_empty else ():
+                if self.list_sizes(f"{other}/", "list a similar prefix"):
+                    return (
+                        f"The bucket has files under the prefix {other!r}, which differs only in a blank. To read "
+                        f"them, set the store to a dictionary with prefix: {json.dumps(other)}."
+                    )
+        return None
 
     def open_earlier(self, since: datetime, start: str) -> list[Any]:  # noqa: ARG002 - Store interface
         return []

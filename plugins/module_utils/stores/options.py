@@ -20,6 +20,7 @@ from urllib.parse import unquote
 
 from ..base.durations import DAYS, HOURS, WHOLE_DAYS, WHOLE_SECONDS
 from ..base.errors import StoreError
+from ..base.text_files import trim_pasted
 from ..base.untrusted import load_json
 from ..snapshot.names import is_in_date_folder, is_snapshot_name
 
@@ -135,6 +136,12 @@ _ADVICE = (
     "another S3 server, use s3://BUCKET/PREFIX?endpoint_url=https://HOST"
 )
 _USE_OPTIONS = "Set the store to a dictionary, with the URL in url and each secret in its own option"
+
+_TRIMMED = (
+    *("type", "endpoint_url", "region", "vault_region", "kms_key_id", "storage_class"),
+    "encryption_scope",
+)
+"""Options that cannot begin or end with a blank or a quote. A prefix or a path can: see prefixes.py."""
 
 
 def parse_store(value: object, name: str = "the store", resolve: Resolve = None) -> dict[str, Any]:
@@ -265,6 +272,9 @@ def _read_dictionary(value: object) -> dict[str, Any]:
 
 
 def _expand(options: dict[str, Any], resolve: Resolve) -> dict[str, Any]:
+    for key in _TRIMMED:
+        if isinstance(options.get(key), str):
+            options[key] = trim_pasted(options[key])
     for key in ("url", "bucket", "container", "path"):
         if isinstance(text := options.get(key), str) and (place := _parse_place(key, text.strip(), resolve)):
             del options[key]
@@ -299,6 +309,11 @@ def _is_same(one: object, other: object) -> bool:
 
 def _parse_place(key: str, text: str, resolve: Resolve) -> dict[str, Any]:
     """Return the options that the value of url, bucket, container or path stands for."""
+    trimmed = trim_pasted(text)
+    has_prefix = "/" in trimmed.rpartition("://")[2]
+    # The end of a prefix stays as it is, if the text was accepted that way before: see prefixes.py.
+    if key != "path" and not (has_prefix and text.startswith(trimmed)):
+        text = trimmed
     if is_url(text):
         return _parse_url(text)
     if key == "url":

@@ -111,7 +111,7 @@ class S3Store(ObjectStore):
         for page in self._bucket.list_pages("list_objects_v2", action, Prefix=prefix, **delimiter):
             self.clock_offset = seconds_until(page.get("ResponseMetadata", {}).get("HTTPHeaders", {}).get("date"))
             for entry in page.get("Contents", ()):
-                if not (key := entry["Key"]).startswith(self.prefix):
+                if not (key := entry["Key"]).startswith((self.prefix, prefix)):
                     reason = f"the key {key!r:.100} does not begin with the prefix"
                     raise self._bucket.invalid_response(action, "list_objects_v2", reason)
                 sizes[key] = entry["Size"] if key.endswith(SUFFIX) else entry.get("Size", 0)

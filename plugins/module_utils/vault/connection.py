@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import stat
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
@@ -23,6 +24,21 @@ def _is_denied(path: str) -> bool:
         return not stat.S_ISDIR(os.stat(path).st_mode) and not os.access(path, os.R_OK)
     except (OSError, ValueError) as error:
         return isinstance(error, PermissionError)
+
+
+def _find_address_problem(url: str) -> Optional[str]:
+    if not url:
+        return "it is empty"
+    if not url.lower().startswith(("https://", "http://")):
+        return "it has no https:// or http://"
+    authority = url.split("/")[2]
+    if " " in authority or not authority.isprintable():
+        return "it has a space or an invisible character"
+    with suppress(ValueError):
+        parts = urlsplit(url)
+        if parts.hostname and parts.port != 0:
+            return None
+    return "it has no valid host and port"
 
 
 @dataclass(frozen=True)
@@ -62,18 +78,14 @@ class Connection:
     def __post_init__(self) -> None:
         object.__setattr__(self, "url", normalize_address(self.url))
         object.__setattr__(self, "tls_server_name", normalize_server_name(self.tls_server_name or "") or None)
-        try:
-            parts = urlsplit(self.url)
-            port_is_valid = parts.port is None or parts.port > 0
-        except ValueError:
-            port_is_valid = False
-        if not port_is_valid or parts.scheme not in ("http", "https") or not parts.hostname:
+        if problem := _find_address_problem(self.url):
             # Omit the text before an @ and after a ? from the message, because it may be a password or a token.
             shown = self.url.rpartition("@")[2].partition("?")[0]
             raise VaultConfigError(
-                f"'{shown}' is not the address of a Vault server. Set the url option (or "
-                "VAULT_ADDR) to https://HOST:PORT."
+                f"'{shown}' is not the address of a Vault server: {problem}. Set the url option (or VAULT_ADDR, or "
+                "for a host of the inventory, vault_api_addr) to https://HOST:PORT."
             )
+        parts = urlsplit(self.url)
         if parts.username or parts.password or parts.query or parts.fragment:
             raise VaultConfigError(
                 "The url option must be https://HOST:PORT without a user name, password or query string. Pass "

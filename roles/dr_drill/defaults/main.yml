@@ -36,7 +36,8 @@ dr_drill_reports: true
 # If a real alert is firing at one of these Alertmanager instances, the drill rolls its fault back and aborts.
 dr_drill_alertmanagers: []
 dr_drill_alertmanager_options: {}
-dr_drill_abort_labels: {severity: critical}
+# The default is {severity: critical}. As a template, it lets {} work with hash_behaviour=merge.
+dr_drill_abort_labels: "{{ __dr_drill_abort_labels_default }}"
 dr_drill_abort_ignore: [Watchdog, DR_DRILL_TEST]
 # Seconds without a response from any Alertmanager until the drill rolls its fault back and aborts.
 dr_drill_abort_unreachable_after: 30
@@ -65,7 +66,8 @@ dr_drill_certificates_renew: {}
 dr_drill_certificates_objective: 120
 dr_drill_certificates_backdate: 900
 
-dr_drill_alerting_labels: {severity: critical}
+# The default is {severity: critical}. As a template, it lets {} work with hash_behaviour=merge.
+dr_drill_alerting_labels: "{{ __dr_drill_alerting_labels_default }}"
 dr_drill_alerting_acknowledged: false
 dr_drill_alerting_acknowledge_wait: 900
 dr_drill_alerting_objective: 120

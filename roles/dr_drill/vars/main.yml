@@ -22,7 +22,7 @@ __dr_drill_settings:
   alertmanagers: "{{ dr_drill_alertmanagers }}"
   alertmanager_options: "{{ dr_drill_alertmanager_options }}"
   alertmanager_ca_cert: "{{ dr_drill_alertmanager_options.ca_cert | default('') | custodes.security_dr.controller_path }}"
-  abort_labels: "{{ dr_drill_abort_labels }}"
+  abort_labels: "{{ __dr_drill_abort_labels }}"
   abort_ignore: "{{ dr_drill_abort_ignore }}"
   abort_unreachable_after: "{{ dr_drill_abort_unreachable_after | custodes.security_dr.duration('dr_drill_abort_unreachable_after', whole=true) }}"
   alert_resolve_wait: "{{ dr_drill_alert_resolve_wait | custodes.security_dr.duration('dr_drill_alert_resolve_wait', whole=true) }}"
@@ -49,7 +49,7 @@ __dr_drill_settings:
   certificates_renew: "{{ dr_drill_certificates_renew }}"
   certificates_objective: "{{ dr_drill_certificates_objective | custodes.security_dr.duration('dr_drill_certificates_objective', whole=true) }}"
   certificates_backdate: "{{ dr_drill_certificates_backdate | custodes.security_dr.duration('dr_drill_certificates_backdate', whole=true) }}"
-  alerting_labels: "{{ dr_drill_alerting_labels }}"
+  alerting_labels: "{{ __dr_drill_alerting_labels }}"
   alerting_acknowledged: "{{ dr_drill_alerting_acknowledged | bool }}"
   alerting_acknowledge_wait: "{{ dr_drill_alerting_acknowledge_wait | custodes.security_dr.duration('dr_drill_alerting_acknowledge_wait', whole=true) }}"
   alerting_objective: "{{ dr_drill_alerting_objective | custodes.security_dr.duration('dr_drill_alerting_objective', whole=true) }}"
@@ -65,3 +65,13 @@ __dr_drill_settings:
   failover_directory: "{{ vault_failover_directory | default('vault-failover') | custodes.security_dr.controller_path }}"
   has_second_site: "{{ groups['vault_site_b'] | default([]) | length > 0 }}"
   production_hosts: "{{ groups['vault'] | default([]) + groups['vault_site_b'] | default([]) }}"
+
+__dr_drill_abort_labels_default: {severity: critical}
+__dr_drill_abort_labels: >-
+  {{ dr_drill_abort_labels
+  | custodes.security_dr._merged_default(__dr_drill_abort_labels_default, lookup('ansible.builtin.config', 'DEFAULT_HASH_BEHAVIOUR')) }}
+
+__dr_drill_alerting_labels_default: {severity: critical}
+__dr_drill_alerting_labels: >-
+  {{ dr_drill_alerting_labels
+  | custodes.security_dr._merged_default(__dr_drill_alerting_labels_default, lookup('ansible.builtin.config', 'DEFAULT_HASH_BEHAVIOUR')) }}

@@ -59,6 +59,7 @@ monitoring_rules_password: ""
 monitoring_rules_kubernetes_manifest: monitoring-health.prometheusrule.yml
 monitoring_rules_kubernetes_namespace: monitoring
 # Labels that the Prometheus Operator uses to select rules.
-monitoring_rules_kubernetes_labels: {prometheus: k8s, role: alert-rules}
+# The default is {prometheus: k8s, role: alert-rules}. As a template, it lets {} work with hash_behaviour=merge.
+monitoring_rules_kubernetes_labels: "{{ __monitoring_rules_kubernetes_labels_default }}"
 # Whether to apply the manifest as well, using the kubectl configuration.
 monitoring_rules_kubernetes_apply: false

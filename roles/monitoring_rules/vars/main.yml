@@ -135,6 +135,11 @@ __monitoring_rules_manifest:
   metadata:
     name: monitoring-health
     namespace: "{{ monitoring_rules_kubernetes_namespace | string }}"
-    labels: "{{ monitoring_rules_kubernetes_labels }}"
+    labels: "{{ __monitoring_rules_kubernetes_labels }}"
   spec:
     groups: "{{ __monitoring_rules_customized.groups | selectattr('name', 'in', __monitoring_rules_enabled_groups) }}"
+
+__monitoring_rules_kubernetes_labels_default: {prometheus: k8s, role: alert-rules}
+__monitoring_rules_kubernetes_labels: >-
+  {{ monitoring_rules_kubernetes_labels
+  | custodes.security_dr._merged_default(__monitoring_rules_kubernetes_labels_default, lookup('ansible.builtin.config', 'DEFAULT_HASH_BEHAVIOUR')) }}

@@ -62,9 +62,8 @@ vault_server_protect_data: true
 vault_server_kms_plugin: {}
 vault_server_plugin_directory: /usr/local/lib/{{ vault_server_product }}-plugins
 
-vault_server_telemetry:
-  prometheus_retention_time: 24h
-  disable_hostname: true
+# The default is {prometheus_retention_time: 24h, disable_hostname: true}. As a template, it lets {} work with hash_behaviour=merge.
+vault_server_telemetry: "{{ __vault_server_telemetry_default }}"
 vault_server_metrics_unauthenticated: false
 # Audit log file. If empty, the role does not enable an audit device. If the product is Vault, this option
 # also requires vault_server_auth.

@@ -37,7 +37,7 @@
   ansible.builtin.fail:
     msg: >-
       Cannot reach the whole cluster: {{ __vault_server_unknown | join(', ') }} in the group {{ __vault_server_group }}
-      has no vault_api_addr (https://HOST:PORT). Nothing was changed. Set the address in the inventory. If
+      has no vault_api_addr with both https:// and a port (https://HOST:PORT). Nothing was changed. Set the address in the inventory. If
       vault_api_addr uses facts, gather the facts of the whole group first. The facts of some hosts may be missing if you use
       --limit or serial, or if gather_facts is disabled.
   vars:

@@ -120,3 +120,8 @@ __vault_server_saved: >-
   {{ dict(__vault_server_saved_names | zip(q('ansible.builtin.vars', *__vault_server_saved_names)), environment_names=vault_server_environment | sort) }}
 __vault_server_leader: "{{ __vault_server_cluster.nodes | default([]) | selectattr('is_leader') | map(attribute='url') | first | default('') }}"
 __vault_server_option_names: "{{ (lookup('ansible.builtin.file', role_path ~ '/meta/argument_specs.yml') | from_yaml).argument_specs.main.options | list }}"
+
+__vault_server_telemetry_default: {prometheus_retention_time: 24h, disable_hostname: true}
+__vault_server_telemetry: >-
+  {{ vault_server_telemetry
+  | custodes.security_dr._merged_default(__vault_server_telemetry_default, lookup('ansible.builtin.config', 'DEFAULT_HASH_BEHAVIOUR')) }}

@@ -109,6 +109,11 @@ class TestRole:
     def test_documented_defaults_are_the_actual_ones(self, role: Path) -> None:
         defaults = role_defaults(role.name)
         for name, option in self.options(role).items():
+            if option.get("default") and option.get("type") == "dict" and role.name != "fluent_bit":
+                written = load(role / "defaults" / "main.yml")[name]
+                assert isinstance(written, str), f"With hash_behaviour=merge, {{}} cannot turn {name} off."
+            if defaults.get(name) == f"{{{{ __{name}_default }}}}":
+                defaults[name] = load(role / "vars" / "main.yml")[f"__{name}_default"]
             if "default" in option:
                 assert defaults[name] == option["default"], name
 

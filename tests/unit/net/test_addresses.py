@@ -14,6 +14,24 @@ NODE = "https://vault-1:8200"
 PAGES = ["/ui", "/ui/", "/ui/vault/secrets?namespace=a", "/ui/vault/auth?with=token#x", "/v1", "/v1/", "/v1/sys/health"]
 FORMS = [*(NODE + page for page in PAGES), f" {NODE}\r\n", f'"{NODE}"', "HTTPS://vault-1:8200", "vault-1:8200/ui"]
 
+FORMS += [f"{NODE}\xa0", f"{NODE}\u200b", f"\ufeff{NODE}", f"' {NODE} '", f"\u201c{NODE}\u201d", "' vault-1:8200'"]
+
+
+@pytest.mark.parametrize(
+    ("address", "cause"),
+    [
+        ("vault-1.example.com", "no https:// or http://"),
+        ("https:/vault-1:8200", "no https:// or http://"),
+        ("tcp://vault-1:8200", "no https:// or http://"),
+        ("https://vault-1:82000", "no valid host and port"),
+        ("https://vault\u200b-1:8200", "a space or an invisible character"),
+        ("https:// vault-1:8200", "a space or an invisible character"),
+    ],
+)
+def test_invalid_address_is_refused_with_its_cause_and_variable(address, cause):
+    with pytest.raises(VaultConfigError, match=f"it has {cause}.*vault_api_addr"):
+        Connection(address)
+
 
 @pytest.mark.parametrize("address", FORMS)
 def test_vault_address(address):

@@ -26,6 +26,7 @@ from ...snapshot.manifest import Manifest, known_dependencies
 from ...stores import open_store
 from ...stores.base import Store
 from ...stores.options import STORES_SPEC
+from ...stores.prefixes import describe_stray_character
 from ...vault.addresses import spelled_as
 from ...vault.cluster import read_cluster
 from ...vault.products import common_product
@@ -52,6 +53,7 @@ _QUERY_SECONDS = 3.0
 def choose(context: Context) -> None:
     """Download and verify the snapshot, and find the addresses at which its cluster may still run."""
     settings = context.settings
+    _warn_about_prefixes(context)
     found = find_snapshot(context)
     for store in found.unreachable:
         context.warn(f"Skipped a store, which may have a newer snapshot. {store['problem']}")
@@ -69,6 +71,13 @@ def choose(context: Context) -> None:
         raft_index=chosen.get("index", manifest.get("index", "unknown")),
         skipped_snapshots=[one["name"] for one in chosen["rejected"]],
     )
+
+
+def _warn_about_prefixes(context: Context) -> None:
+    for number, store in enumerate(context.settings.stores):
+        variable = "vault_recovery_other_stores" if number else "vault_recovery_store"
+        if warning := describe_stray_character(store, variable):
+            context.warn(warning)
 
 
 def _list_origin_urls(context: Context, manifest_node: str) -> list[str]:
