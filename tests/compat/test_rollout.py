@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run the steps of docs/examples/rollout on ten hosts with systemd. S3, KMS, Loki and the receivers are simulated."""
+"""Run the steps of docs/examples/rollout on nine hosts with systemd. S3, KMS, Loki and the receivers are simulated."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import hashlib
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -19,21 +20,20 @@ import hvac
 import pytest
 import yaml
 from lab import Lab
-from lab.backup import documented_recovery_policy
 from lab.binaries import VAULT, binary
 from lab.canary import GUIDE as MONITORING_GUIDE
 from lab.documented import ROOT, commands
 from lab.fluent_bit import WHERE_FROM, fluent_bit_binary, portable_fluent_bit
 from lab.hosts import USER, Hosts, debs, wheels
 from lab.loki import SIMULATION
+from lab.operator_shell import type_command
 from lab.processes import wait_for
-from lab.restored import read_policy
-from lab.seed import create_approle
 
 EXAMPLE = ROOT / "docs" / "examples" / "rollout"
 GROUPS = yaml.safe_load((EXAMPLE / "inventory" / "hosts.yml").read_text())
 NAMES = sorted({name for group in GROUPS.values() for name in group["hosts"]})
 STEPS = [commands(step) for step in (EXAMPLE / "README.md").read_text().split("\n1. ")[1:]]
+PASSWORD = "lab"
 PACKAGES = ("prometheus", "prometheus-alertmanager", "prometheus-node-exporter", "prometheus-blackbox-exporter")
 PREPARE_HOST = """
 ip route del default
@@ -60,11 +60,15 @@ class Operator:
     def __init__(self, directory: Path, hosts: Hosts, lab: Lab) -> None:
         self.directory, self.hosts, self.lab = directory, hosts, lab
         self.secrets = {"vaulted_aws_id": lab.moto.access_key, "vaulted_aws_secret": lab.moto.secret_key}
+        self.answers: dict[str, str] = {}
+        self.working_directory = directory
         self.environment = {
-            **lab.moto.environment,
             "PATH": os.pathsep.join([str(directory / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]),
             "HOME": str(directory),
             "LANG": "C.UTF-8",
+            "TERM": "xterm",
+            "PIP_NO_INDEX": "1",
+            "PIP_FIND_LINKS": str(wheels()),
             "ANSIBLE_COLLECTIONS_PATH": str(ROOT / ".venv" / "collections"),
             "ANSIBLE_ASK_VAULT_PASS": "false",
             "ANSIBLE_VAULT_PASSWORD_FILE": str(directory / "password"),
@@ -99,7 +103,7 @@ class Operator:
         for file in directory.rglob("*.yml"):
             for pattern, value in replacements.items():
                 file.write_text(re.sub(pattern, value, file.read_text()))
-        (directory / "password").write_text("lab")
+        (directory / "password").write_text(PASSWORD)
         names = "".join(f"{host.address} {host.name}\n" for host in self.hosts.hosts)
         (directory / "hosts").write_text(f"127.0.0.1 localhost\n{names}")
         (directory / "bin").mkdir()
@@ -109,13 +113,17 @@ class Operator:
         (directory / "bin" / "ssh").write_text(ssh)
         (directory / "bin" / "ssh").chmod(0o755)
 
+    def wrap(self, command: str) -> list[str]:
+        """Return the arguments that run a command line where the names of the hosts resolve."""
+        names = ["bwrap", "--dev-bind", "/", "/", "--ro-bind", str(self.directory / "hosts"), "/etc/hosts"]
+        return [*names, "bash", "-eo", "pipefail", "-c", command]
+
     def run(self, command: str) -> str:
         """Run a command line, and return its output."""
         print(f"$ {command}", flush=True)
-        names = ["bwrap", "--dev-bind", "/", "/", "--ro-bind", str(self.directory / "hosts"), "/etc/hosts"]
         result = subprocess.run(
-            [*names, "bash", "-eo", "pipefail", "-c", command],
-            cwd=self.directory,
+            self.wrap(command),
+            cwd=self.working_directory,
             env=self.environment,
             input="",
             capture_output=True,
@@ -126,12 +134,26 @@ class Operator:
         assert result.returncode == 0, f"{command}\n{result.stdout[-6000:]}{result.stderr}"
         return result.stdout
 
+    def type(self, command: str) -> str:
+        """Run a command line on a terminal, answer its questions, and return its output."""
+        print(f"$ {command}", flush=True)
+        result = type_command(shlex.join(self.wrap(command)), self.working_directory, self.environment, self.answers)
+        assert result.rc == 0, f"{command}\n{result.output[-6000:]}"
+        return result.output
+
     def follow(self, number: int) -> str:
         """Run the commands of a step, and do what the operator would type. Return the output of the last command."""
         output = ""
         for command in STEPS[number - 1]:
             if command.text.startswith("ansible-vault create"):
                 self.write_secrets()
+            elif command.text.startswith("ansible-vault edit"):
+                self.prepare_canary()
+                self.write_secrets()
+            elif command.text.startswith("cd "):
+                self.working_directory /= command.text.removeprefix("cd ")
+            elif command.text.endswith("protect_vault"):
+                output = self.type(command.text)
             elif not command.text.startswith(("export", "read")):
                 output = self.run(command.text)
         return output
@@ -147,28 +169,16 @@ class Operator:
         client.session.trust_env = False
         return client
 
-    def create_logins(self, client: hvac.Client) -> None:
-        """Create the three AppRoles with the policies of their guides."""
-        client.sys.enable_auth_method("approle")
-        for mount, path in (("secret", "dr/canary"), ("custodes-canary", "read")):
-            client.sys.enable_secrets_engine("kv-v2", mount)
-            self.run(f"until vault kv put {mount}/{path} value=ok; do sleep 1; done")
-        recovery = create_approle(client, "recovery", "recovery", documented_recovery_policy())
-        name = "custodes-restore-test"
-        restore = create_approle(client, name, name, read_policy(name))
-        client.write(f"auth/approle/role/{name}", role_id=name, secret_id_bound_cidrs="192.0.2.1/32")
-        section = MONITORING_GUIDE.read_text().partition("## The Vault canary")[2]
-        policy = re.findall(r"(?s)```hcl\n(.*?)```", section)[0]
-        canary = create_approle(client, "custodes-canary", "custodes-canary", policy)
-        self.secrets |= {
-            "vaulted_kit_password": "kit",
-            "vaulted_recovery_role_id": recovery.role_id,
-            "vaulted_recovery_secret_id": recovery.secret_id,
-            "vaulted_restore_secret_id": restore.secret_id,
-            "vaulted_canary_role_id": canary.role_id,
-            "vaulted_canary_secret_id": canary.secret_id,
-        }
-        self.write_secrets()
+    def prepare_canary(self) -> None:
+        """Run the first commands of the monitoring guide's section, and note the two IDs that they print."""
+        section = MONITORING_GUIDE.read_text().partition("### Prepare Vault")[2]
+        (self.directory / "custodes-canary.hcl").write_text(re.findall(r"(?s)```hcl\n(.*?)```", section)[0])
+        for command in commands(re.findall(r"(?s)```console\n.*?```", section)[0]):
+            # The server sets up a new KV mount in the background.
+            is_early = command.text.startswith("vault kv")
+            output = self.run(f"until {command.text}; do sleep 1; done" if is_early else command.text)
+            if field := re.search(r"-field=(\w+)", command.text):
+                self.secrets[f"vaulted_canary_{field[1]}"] = output.strip()
 
 
 @pytest.fixture
@@ -190,31 +200,39 @@ def operator(tmp_path: Path) -> Iterator[Operator]:
 
 
 def test_rollout(operator: Operator) -> None:
-    assert (len(NAMES), len(STEPS)) == (10, 12)
+    assert (len(NAMES), len(STEPS)) == (9, 11)
     operator.follow(1)
-    client = operator.log_in(re.findall(r"Root Token: (\S+)", operator.follow(2))[0])
+    initialized = operator.follow(2)
+    client = operator.log_in(re.findall(r"Root Token: (\S+)", initialized)[0])
     wait_for("there is a leader", lambda: client.sys.read_health_status().status_code == 200, 120)
     wait_for("all nodes vote", lambda: len(client.read("sys/storage/raft/autopilot/state")["data"]["voters"]) == 3, 180)
     assert operator.follow(3).count("true") == 3
-    operator.create_logins(client)
     operator.follow(4)
-    assert "Restore test passed" in operator.follow(5)
-    assert "verified" in operator.follow(6)
-    operator.follow(7)
-    assert "Alerting works" in operator.follow(8)
+    operator.answers = {
+        "(?i)password": PASSWORD,
+        "heartbeat service": f"{operator.lab.receiver.https}/ping/backup",
+        "key shares": " ".join(re.findall(r"Recovery Key \d+: (\S+)", initialized)),
+    }
+    protected = operator.follow(5)
+    assessment = json.loads((operator.directory / "vault-assessment.json").read_text())
+    verdicts = {row["id"]: row["verdict"] for row in assessment["disasters"]}
+    assert [verdicts[name] for name in ("cluster_lost", "seal_key_lost", "no_login")] == ["survives"] * 3, protected
+    assert operator.lab.receiver.arrived("ping/backup")
+    operator.follow(6)
+    assert "Alerting works" in operator.follow(7)
     assert operator.lab.receiver.arrived("pager/alerts")
     assert operator.lab.receiver.arrived("chat/alerts")
     if fluent_bit_binary():
-        operator.follow(9)
+        operator.follow(8)
     else:
         print(f"Measured: the log pipeline and its drill were not run, because Fluent Bit is missing. {WHERE_FROM}")
         drill = operator.directory / "drill.yml"
         drill.write_text(drill.read_text().replace("[vault, logs, ", "[vault, "))
+    operator.follow(9)
     operator.follow(10)
-    operator.follow(11)
-    wait_for("the heartbeat fires", lambda: "Watchdog" in operator.run(STEPS[10][-1].text), 120)
+    wait_for("the heartbeat fires", lambda: "Watchdog" in operator.run(STEPS[9][-1].text), 120)
     docs = f"{operator.lab.receiver.https}/docs/security_dr/docs"
     assert f"{docs}/runbooks/alerts/vault-down.md" in operator.run("ssh mon-1 curl -s localhost:9090/api/v1/rules")
     assert f"{docs}/guides/monitoring.md" in operator.run("ssh bastion systemctl cat custodes-watchdog.service")
-    operator.follow(12)
+    operator.follow(11)
     assert list((operator.directory / "dr-drills").rglob("*.json"))

@@ -1,7 +1,6 @@
 ---
 vault: {hosts: {vault-1: {}, vault-2: {}, vault-3: {}}}
 vault_dr: {hosts: {dr-1: {}}}
-vault_restore_test: {hosts: {backup: {}}}
 prometheus: {hosts: {mon-1: {}, mon-2: {monitoring_rules_components: [alertmanager]}}}
 alertmanager: {hosts: {mon-1: {}, mon-2: {}}}
 watchdog: {hosts: {bastion: {}}}

@@ -1,16 +1,7 @@
 ---
 # Replace the example.com addresses, CHECKSUM and KEY_ID. The variables that begin with vaulted_ belong in secrets.yml.
-# The variables that begin with site_ only avoid repetition.
-site_files: "{{ 'files' | custodes.security_dr.controller_path }}"
-site_store:
-  type: s3
-  bucket: vault-snapshots
-  prefix: prod
-  region: eu-central-1
-  access_key: "{{ vaulted_aws_id }}"
-  # Omit these two options for AWS.
-  endpoint_url: https://s3.example.com
-  addressing_style: path
+# site_files is the directory `files` beside the inventory. It only avoids repetition.
+site_files: "{{ ansible_inventory_sources | last | dirname }}/files"
 
 custodes_docs_url: https://docs.example.com/security_dr/docs
 
@@ -28,27 +19,16 @@ vault_server_seal_options: {region: eu-central-1, kms_key_id: KEY_ID, endpoint: 
 vault_server_environment: {AWS_ACCESS_KEY_ID: "{{ vaulted_aws_id }}", AWS_SECRET_ACCESS_KEY: "{{ vaulted_aws_secret }}"}
 vault_server_metrics_unauthenticated: true
 
-vault_snapshot_vault: {url: "{{ vault_api_addr }}", ca_cert: /etc/vault.d/ca.pem}
-vault_snapshot_destinations: ["{{ site_store | combine({'secret_key_credential': 's3', 'retention': {'max_age_days': 30, 'min_count': 14}}) }}"]
-vault_snapshot_credentials: {s3: "{{ vaulted_aws_secret }}"}
-vault_snapshot_admin: {token: "{{ lookup('env', 'VAULT_TOKEN') }}", ca_cert: "{{ site_files }}/ca.pem"}
-vault_snapshot_recovery_role: auth/approle/role/recovery
-
-vault_recovery_store: "{{ site_store | combine({'secret_key': vaulted_aws_secret}) }}"
-vault_recovery_snapshot: latest
-vault_recovery_ca_cert: "{{ site_files }}/ca.pem"
-vault_recovery_canaries: [secret/dr/canary]
-vault_recovery_auth: {auth_method: approle, role_id: "{{ vaulted_recovery_role_id }}", secret_id: "{{ vaulted_recovery_secret_id }}"}
-
-vault_restore_test_stores: ["{{ site_store | combine({'secret_key_credential': 'restore-aws'}) }}"]
-vault_restore_test_canaries: [secret/dr/canary]
-vault_restore_test_node:
-  vault_binary: "{{ vault_server_binary }}"
-  seal_options: "{{ vault_server_seal_options }}"
-  seal_credentials: {access_key: "{{ vaulted_aws_id }}", secret_key_credential: restore-aws}
-  restored_role_id: custodes-restore-test
-  restored_secret_id_credential: restore-secret-id
-vault_restore_test_credentials: {restore-aws: "{{ vaulted_aws_secret }}", restore-secret-id: "{{ vaulted_restore_secret_id }}"}
+vault_store:
+  type: s3
+  bucket: vault-snapshots
+  prefix: prod
+  region: eu-central-1
+  access_key: "{{ vaulted_aws_id }}"
+  secret_key: "{{ vaulted_aws_secret }}"
+  # Omit these two options for AWS.
+  endpoint_url: https://s3.example.com
+  addressing_style: path
 
 monitoring_rules_install: true
 monitoring_rules_alertmanagers: ["mon-1:9093", "mon-2:9093"]
