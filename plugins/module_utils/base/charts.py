@@ -21,7 +21,7 @@ WIDTH = 900
 LABEL_WIDTH = 150
 """Width of the label column on the left of a timeline."""
 _RIGHT_MARGIN = 20
-_ROW_HEIGHT = 34
+_ROW_HEIGHT, _LINE_HEIGHT = 34, 16
 _TICK_STEPS = (1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 28800, 86400)
 
 
@@ -30,6 +30,7 @@ class Bar:
     """One row of a timeline. Times are in seconds from the start of the timeline.
 
     Attributes:
+        label: text beside the bar. A line break makes the row higher.
         kind: CSS class that sets the color: ``passed``, ``failed``, ``aborted`` or ``skipped``.
         tooltip: tooltip of the bar.
         overlay: start, end and tooltip of a narrow bar on top of this one, or None.
@@ -83,7 +84,7 @@ def timeline(
     total_seconds = max(total_seconds, 1.0)
     scale = (WIDTH - label_width - _RIGHT_MARGIN) / total_seconds
     top = 24 if mark else 6
-    height = top + _ROW_HEIGHT * len(bars) + 34
+    height = top + sum(map(_measure_row, bars)) + 34
     elements = []
     for moment in _compute_ticks(total_seconds):
         x = label_width + moment * scale
@@ -91,17 +92,15 @@ def timeline(
         elements.append(
             f'<text class="axis" x="{x:.1f}" y="{height - 12}" text-anchor="middle">{duration(moment)}</text>'
         )
-    for row, span in enumerate(bars):
-        y = top + 4 + row * _ROW_HEIGHT
-        elements.append(
-            f'<text class="label" x="{label_width - 10}" y="{y + 16}" text-anchor="end">{escape(span.label)}</text>'
-            + _draw_rect(
-                span.kind, label_width + span.begin * scale, y, (span.end - span.begin) * scale, 22, span.tooltip
-            )
-        )
+    y = top + 4
+    for span in bars:
+        elements += _draw_label(span.label, label_width - 10, y + 16)
+        width = (span.end - span.begin) * scale
+        elements.append(_draw_rect(span.kind, label_width + span.begin * scale, y, width, 22, span.tooltip))
         if span.overlay:
             begin, end, tooltip = span.overlay
             elements.append(_draw_rect("fault", label_width + begin * scale, y + 15, (end - begin) * scale, 7, tooltip))
+        y += _measure_row(span)
     if mark:
         moment, name = mark
         x = label_width + moment * scale
@@ -111,6 +110,17 @@ def timeline(
             f'<text class="axis mark-text" x="{x:.1f}" y="{top - 10}" text-anchor="{anchor}">{escape(name)}</text>'
         )
     return _render_svg(height, title, elements)
+
+
+def _measure_row(span: Bar) -> int:
+    return _ROW_HEIGHT + _LINE_HEIGHT * span.label.count("\n")
+
+
+def _draw_label(label: str, x: int, y: int) -> list[str]:
+    return [
+        f'<text class="label" x="{x}" y="{y + number * _LINE_HEIGHT}" text-anchor="end">{escape(line)}</text>'
+        for number, line in enumerate(label.split("\n"))
+    ]
 
 
 def _draw_rect(kind: str, x: float, y: float, width: float, height: int, tooltip: str) -> str:

@@ -35,6 +35,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     summary_lines,
     verdict,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import Restart
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -327,6 +328,14 @@ def test_timeline_shows_aborted_runs_and_the_time_between_runs() -> None:
     timeline = parse_bars(html(make_record(FAILED, ended=10, runs=2, steps=steps, readable_at=None), "/x"))
     assert [kind for kind, _x, _width in timeline] == ["passed", "skipped", "aborted", "failed"]
     assert timeline[1][2] == pytest.approx(7 * timeline[0][2], abs=0.5)
+
+
+@pytest.mark.parametrize("reason", Restart)
+def test_timeline_shows_the_whole_name_of_a_step(reason: Restart) -> None:
+    name = f"Restart every node: {reason.value}"
+    content = html(make_record(runs=2, steps=[make_step(name, 0, 1)]), "/x")
+    lines = re.findall(r'<text class="label"[^>]*>(.*?)</text>', content)
+    assert " ".join(lines) == f"1: {name}"
 
 
 def test_page_loads_no_other_resources() -> None:

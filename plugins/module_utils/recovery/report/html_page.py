@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import textwrap
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
@@ -31,7 +32,7 @@ from .summary import (
 
 MAX_ROWS = 200
 """Maximum number of table rows and of node columns. The JSON record is not truncated."""
-_LABEL_WIDTH, _MAX_LABEL_LENGTH = 290, 38
+_LABEL_WIDTH, _MAX_LABEL_LENGTH, _MAX_LABEL_LINES = 290, 38, 3
 """Width of the timeline's labels, and their maximum length in characters."""
 
 
@@ -270,9 +271,8 @@ def _draw_timeline(record: RecoveryRecord) -> str:
 
 
 def _make_bar(name: str, begin: float, end: float, kind: str) -> Bar:
-    label = (
-        name if len(name) <= _MAX_LABEL_LENGTH else f"{name[: _MAX_LABEL_LENGTH - 1].rstrip()}\N{HORIZONTAL ELLIPSIS}"
-    )
+    lines = textwrap.wrap(name, _MAX_LABEL_LENGTH, max_lines=_MAX_LABEL_LINES, placeholder="\N{HORIZONTAL ELLIPSIS}")
+    label = "\n".join(lines)
     return Bar(label, begin, end, kind, f"{name}: {duration(end - begin)}")
 
 
