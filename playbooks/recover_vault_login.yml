@@ -2,7 +2,7 @@
 # Create a new credential from key shares, if a restored cluster accepts none of your credentials.
 #
 #   ansible-playbook custodes.security_dr.recover_vault_login -e @recovery.yml \
-#     -e vault_login_url=https://vault-1:8200 -e vault_login_role=auth/approle/role/recovery
+#     -e vault_login_url=https://vault-1:8200 -e vault_login_role=auth/custodes/role/recovery
 #
 # vault_login_url  Address of the leader.
 # vault_login_role  AppRole that gets a new secret ID.

@@ -58,12 +58,13 @@ def test_the_artifact_installs_without_a_package_index(tmp_path):
     assert_installed(tmp_path / "home")
 
 
-def test_the_login_of_the_recovery_guide_reads_the_canary(lab, tmp_path, request):
+def test_the_login_of_the_recovery_role_reads_the_canary(lab, tmp_path, request):
     cluster = lab.cluster("guide-login", nodes=1, awskms=False)
     request.addfinalizer(cluster.destroy)
     cluster.initialize()
     leader, token = cluster.leader(), cluster.root_token
-    section = (ROOT / "docs/guides/recovery.md").read_text().split("### The login\n")[1].split("\n### ")[0]
+    page = (ROOT / "roles/vault_recovery/README.md").read_text()
+    section = page.split("## A login without protect_vault\n")[1].split("\n## ")[0]
     (tmp_path / "recovery.hcl").write_text(re.findall(r"(?s)```hcl\n(.*?)```", section)[0])
     env = {"VAULT_ADDR": leader.address, "VAULT_CACERT": str(cluster.ca_file), "VAULT_TOKEN": token}
     env |= {"VAULT_FORMAT": "json", "HOME": str(tmp_path)}

@@ -21,9 +21,9 @@ RBAC = ROOT / "manifests" / "rbac"
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
-def read_example(guide: str, heading: str = "Kubernetes") -> tuple[dict[str, Any], str]:
-    """Return the variables and the playbook of a section of a guide."""
-    section = (ROOT / "docs" / "guides" / guide).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+def read_example(page: str) -> tuple[dict[str, Any], str]:
+    """Return the variables and the playbook in the section Kubernetes of a page."""
+    section = (ROOT / page).read_text().split("\n## Kubernetes\n")[1].split("\n## ")[0]
     variables = yaml.safe_load(section.split("```yaml\n")[1].split("```")[0])
     return variables, re.findall(r"ansible-playbook (custodes\.\S+)", section)[0]
 
@@ -50,7 +50,7 @@ def assert_kubectl_applies(kubernetes: Kubernetes, manifest: Path) -> None:
 
 
 def test_config_map_of_fluent_bit(kubernetes: Kubernetes, tmp_path: Path) -> None:
-    variables, name = read_example("logs.md")
+    variables, name = read_example("docs/guides/logs.md")
     manifest, path = tmp_path / "manifest.yml", "/api/v1/namespaces/logging/configmaps/fluent-bit-config"
     variables["fluent_bit_manifest"] = str(manifest)
     kubernetes.send("POST", "/api/v1/namespaces", {"metadata": {"name": "logging"}})
@@ -85,7 +85,7 @@ def test_config_map_of_fluent_bit(kubernetes: Kubernetes, tmp_path: Path) -> Non
 
 
 def test_prometheus_rule(kubernetes: Kubernetes, namespace: str, tmp_path: Path) -> None:
-    variables, name = read_example("monitoring.md")
+    variables, name = read_example("docs/guides/monitoring.md")
     manifest = tmp_path / "manifest.yml"
     variables.update(
         monitoring_rules_kubernetes_manifest=str(manifest), monitoring_rules_kubernetes_namespace=namespace

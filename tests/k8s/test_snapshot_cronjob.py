@@ -87,7 +87,7 @@ def run_job(kubernetes: Kubernetes, namespace: str, name: str) -> str:
 def test_jobs_take_snapshots_before_and_after_an_upgrade(
     kubernetes: Kubernetes, namespace: str, tmp_path: Path
 ) -> None:
-    variables, name = read_example("kubernetes.md", "Take snapshots with a CronJob")
+    variables, name = read_example("roles/vault_snapshot/README.md")
     manifest = tmp_path / "cronjob.yml"
     import_python(kubernetes, "lab/python")
     with Lab(address=kubernetes.node.host_address) as lab:
@@ -152,8 +152,8 @@ def test_kustomize_applies_all_rendered_manifests(kubernetes: Kubernetes, tmp_pa
         "fluent_bit_manifest_apply": False,
     }
     environment = {"PWD": str(tmp_path)}
-    for source in (("kubernetes.md", "Take snapshots with a CronJob"), ("logs.md",), ("monitoring.md",)):
-        variables, name = read_example(*source)
+    for page in ("roles/vault_snapshot/README.md", "docs/guides/logs.md", "docs/guides/monitoring.md"):
+        variables, name = read_example(page)
         written = Playbook(variables, tmp_path / "run", None, name, environment).run(**overrides)
         assert written.rc == 0, written.output
     for name in (namespace, "logging"):

@@ -21,8 +21,8 @@ RECOVERY_ROLE = "auth/approle/role/recovery"
 
 
 def documented_recovery_policy() -> str:
-    """Return the policy in the recovery guide, with access to the lab's canaries."""
-    blocks = re.findall(r"```hcl\n(.*?)```", (ROOT / "docs/guides/recovery.md").read_text(), re.DOTALL)
+    """Return the policy in the role's README, with access to the lab's canaries."""
+    blocks = re.findall(r"```hcl\n(.*?)```", (ROOT / "roles/vault_recovery/README.md").read_text(), re.DOTALL)
     return "".join(blocks) + 'path "kv1/dr/*" { capabilities = ["read"] }'
 
 

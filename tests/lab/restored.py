@@ -27,8 +27,9 @@ from .vault import VaultCluster
 
 
 def read_policy(name: str) -> str:
-    """Return the policy that a guide shows as NAME.hcl."""
-    text = "".join((ROOT / f"docs/{one}.md").read_text() for one in ("guides/backups", "reference/single-secrets"))
+    """Return the policy that the manual shows as NAME.hcl."""
+    pages = ("roles/vault_restore_test/README.md", "docs/reference/single-secrets.md")
+    text = "".join((ROOT / page).read_text() for page in pages)
     return textwrap.dedent(re.findall(rf"(?s)# {name}\.hcl\n(.*?)```", text)[0])
 
 
