@@ -26,7 +26,7 @@ from lab.documented import ROOT, commands
 from lab.fluent_bit import WHERE_FROM, fluent_bit_binary, portable_fluent_bit
 from lab.hosts import USER, Hosts, debs, wheels
 from lab.loki import SIMULATION
-from lab.operator_shell import type_command
+from lab.operator_shell import create_home, type_command
 from lab.processes import wait_for
 
 EXAMPLE = ROOT / "docs" / "examples" / "rollout"
@@ -63,16 +63,14 @@ class Operator:
         self.answers: dict[str, str] = {}
         self.working_directory = directory
         self.environment = {
+            **create_home(directory, has_collection=True),
             "PATH": os.pathsep.join([str(directory / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]),
-            "HOME": str(directory),
-            "LANG": "C.UTF-8",
-            "TERM": "xterm",
+            # The controller tests the heartbeat URL with the system's trust store.
+            "SSL_CERT_FILE": str(lab.authority.ca_file),
             "PIP_NO_INDEX": "1",
             "PIP_FIND_LINKS": str(wheels()),
-            "ANSIBLE_COLLECTIONS_PATH": str(ROOT / ".venv" / "collections"),
             "ANSIBLE_ASK_VAULT_PASS": "false",
             "ANSIBLE_VAULT_PASSWORD_FILE": str(directory / "password"),
-            "AWS_EC2_METADATA_DISABLED": "true",
             "VAULT_ADDR": "https://vault-1:8200",
             "VAULT_CACERT": str(directory / "files" / "ca.pem"),
         }
@@ -100,7 +98,7 @@ class Operator:
             "KEY_ID,": f"{lab.moto.key_id},",
             "CHECKSUM": checksum,
         }
-        for file in directory.rglob("*.yml"):
+        for file in (directory / source.relative_to(EXAMPLE) for source in EXAMPLE.rglob("*.yml")):
             for pattern, value in replacements.items():
                 file.write_text(re.sub(pattern, value, file.read_text()))
         (directory / "password").write_text(PASSWORD)
