@@ -65,8 +65,6 @@ class Operator:
         self.environment = {
             **create_home(directory, has_collection=True),
             "PATH": os.pathsep.join([str(directory / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]),
-            # The controller tests the heartbeat URL with the system's trust store.
-            "SSL_CERT_FILE": str(lab.authority.ca_file),
             "PIP_NO_INDEX": "1",
             "PIP_FIND_LINKS": str(wheels()),
             "ANSIBLE_ASK_VAULT_PASS": "false",
@@ -208,7 +206,8 @@ def test_rollout(operator: Operator) -> None:
     operator.follow(4)
     operator.answers = {
         "(?i)password": PASSWORD,
-        "heartbeat service": f"{operator.lab.receiver.https}/ping/backup",
+        # The controller tests this URL, and its trust store lacks the lab's CA.
+        "heartbeat service": f"{operator.lab.receiver.http}/ping/backup",
         "key shares": " ".join(re.findall(r"Recovery Key \d+: (\S+)", initialized)),
     }
     protected = operator.follow(5)
