@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-import textwrap
 import os
+import textwrap
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from itertools import groupby
