@@ -231,5 +231,6 @@ def test_rollout(operator: Operator) -> None:
     docs = f"{operator.lab.receiver.https}/docs/security_dr/docs"
     assert f"{docs}/runbooks/alerts/vault-down.md" in operator.run("ssh mon-1 curl -s localhost:9090/api/v1/rules")
     assert f"{docs}/guides/monitoring.md" in operator.run("ssh bastion systemctl cat custodes-watchdog.service")
+    operator.lab.receiver.forget("pager/alerts")
     operator.follow(11)
     assert list((operator.directory / "dr-drills").rglob("*.json"))
