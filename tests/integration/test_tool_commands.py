@@ -36,8 +36,8 @@ DIAGNOSIS = {
     for page in ROOT.glob("docs/runbooks/*/*.md")
     for section in re.findall(r"(?s)\n## Diagnosis\n(.*?)\n## ", page.read_text())
     for command in commands(section)
-    # The shared cluster has no audit device, and the text names `vault kv` commands without their arguments.
-    if re.match(r"vault (?!audit|kv)", command.text)
+    # The shared cluster has no audit device and no PKI, and the text names `vault kv` commands without their arguments.
+    if re.match(r"vault (?!audit|kv|read pki/)", command.text)
 }
 
 
@@ -146,6 +146,13 @@ def test_a_ca_is_rebuilt_extended_and_replaced(node, shell, ansible):
     shell.run(find("vault write pki/root/rotate/"), {"…": "common_name=next key_type=ec"})
     assert read("pki/issuer/next").public_key() != old.public_key()
     assert read("pki/issuer/default") == old
+
+    node.client().write("pki/roles/web", allow_any_name=True)
+    assert "ca_chain" in shell.run(find("vault read pki/issuer/ISSUER"), {"ISSUER": "root-2026"})
+    assert "issuer_ref" in shell.run(find("vault read pki/roles/"), {"ROLE": "web"})
+    shell.run(find("vault read pki/crl/rotate"))
+    shell.run(find("vault write pki/config/crl"))
+    assert re.search(r"auto_rebuild +true", shell.run(find("vault read pki/config/crl")))
 
 
 @pytest.mark.extra
