@@ -91,7 +91,7 @@ class Site:
         return [name for name in self.run("ls", SNAPSHOTS).split() if name.endswith(".snap")]
 
     def converge(self, *arguments: str, **changed: Any) -> Finished:
-        finished = self.playbook.run(*arguments, timeout=600, **changed)
+        finished = self.playbook.run(*arguments, **changed)
         assert self.root_token not in finished.output
         return finished
 

@@ -33,6 +33,8 @@ from .vault import VaultCluster
 
 ROOT = Path(__file__).resolve().parents[2]
 RECOVER_VAULT = "playbooks/recover-vault.yml"
+TIMEOUT = 1200.0
+"""Seconds after which a run counts as hung. Beside the other layers, a run takes several times as long as alone."""
 _INHERITED_VARIABLES = ("PYTHONPATH", "TMPDIR")
 
 
@@ -87,7 +89,7 @@ class Run:
         """Whether ansible-playbook has ended."""
         return self._process.poll() is not None
 
-    def wait_for_task(self, name: str, timeout: float = 300.0) -> None:
+    def wait_for_task(self, name: str, timeout: float = TIMEOUT) -> None:
         """Wait until the task with this name begins. Raises LabError if the run ends first."""
 
         def has_started() -> bool:
@@ -99,7 +101,7 @@ class Run:
 
         wait_for(f"the task '{name}' begins", has_started, timeout)
 
-    def finish(self, timeout: float = 300.0) -> Finished:
+    def finish(self, timeout: float = TIMEOUT) -> Finished:
         """Wait until the run ends. Raises LabError with the output after `timeout` seconds."""
         try:
             rc = self._process.wait(timeout)
@@ -156,7 +158,7 @@ class Playbook:
     name: str = RECOVER_VAULT
     env: Mapping[str, str] = field(default_factory=dict)
 
-    def run(self, *arguments: str, timeout: float = 300.0, **overrides: Any) -> Finished:
+    def run(self, *arguments: str, timeout: float = TIMEOUT, **overrides: Any) -> Finished:
         """Run the playbook to completion, with additional arguments and changed variables."""
         return self.start(*arguments, **overrides).finish(timeout)
 
