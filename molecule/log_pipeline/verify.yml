@@ -20,3 +20,6 @@
 
 - name: Test a rotation while Fluent Bit is stopped
   ansible.builtin.import_playbook: verify/rotation.yml
+
+- name: Test a host on which another Fluent Bit runs, and a drop-in
+  ansible.builtin.import_playbook: verify/takeover.yml

@@ -15,7 +15,8 @@ options:
     description:
       - Log sources, as a list of dictionaries. C(type) is V(containers), V(journal), V(files), V(syslog) or
         V(opentelemetry).
-      - For V(files), C(path) lists one or more paths, separated by commas. C(exclude) lists the paths to ignore.
+      - For V(files) and V(containers), C(path) names the files to read, and C(exclude) the paths, directories or file
+        names to ignore. Each is a list of patterns, or a string with commas between the patterns.
         The module also excludes the names that the host's logrotate configuration gives to rotated files.
       - For V(journal), C(read_from_tail) skips existing journal entries on the first start.
       - V(syslog) and V(opentelemetry) take C(listen) (default V(127.0.0.1)), C(port), C(tls), C(cert_file), C(key_file)
@@ -32,8 +33,8 @@ options:
       - The connection settings are C(host), C(port), C(tls) (default V(true)), C(ca_file), C(user), C(token_env) (the
         name of an entry in O(secrets)), C(uri), C(compress) and C(queue_max_bytes).
       - V(loki) also takes C(labels), C(hour_label) and C(tenant).
-        V(es) and V(opensearch) take C(index), V(http) takes C(time_key),
-        and V(axiom) takes C(dataset).
+        V(es) and V(opensearch) take C(index), which can contain a date such as C(%Y.%m.%d). V(http) takes C(time_key),
+        and V(axiom) takes C(dataset). An option of another type causes a warning.
     type: dict
   secondary:
     description:

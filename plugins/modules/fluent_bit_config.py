@@ -15,6 +15,8 @@ description:
     Then writes the files, restarts Fluent Bit, and waits until both outputs appear in the Fluent Bit metrics.
   - If a step fails, the module restores all files. If Fluent Bit was running before, the module then restarts it. If
     Fluent Bit was not running, the module stops and disables the service.
+  - Warns if the service runs another configuration, and keeps a unit that it replaces as C(fluent-bit.service.orig) in
+    O(config_directory). Fails if a drop-in makes the service run another configuration.
   - If a run is interrupted, the next run completes the remaining steps.
   - C(docs/reference/log-limits.md) describes how each output type handles rejected lines.
 author: the custodes.security_dr authors (@custodes)

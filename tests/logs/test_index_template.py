@@ -92,6 +92,16 @@ def test_every_line_of_every_input_is_accepted_and_found(
     assert all(backends.contains_marker(backend, value, 4e9) for value in markers)
 
 
+@pytest.mark.parametrize("kind", ["opensearch", "es"])
+def test_an_index_with_a_date_stores_every_line(server: SearchServer, tmp_path: Path, kind: str) -> None:
+    index, name = f"daily-{kind}-%Y.%m.%d", marker.new_marker()
+    with LocalPipeline(tmp_path, primary=output(server, index, kind)) as pipeline:
+        pipeline.append(*(f"line {number}" for number in range(7)))
+        marker.append_to_file(name, str(pipeline.log))
+        wait_for("all lines", lambda: server.count(f"daily-{kind}-20*.*.*") == 8)
+    assert backends.contains_marker(backends.Backend("x", server.product, server.url, index), name, 4e9)
+
+
 def test_the_role_sets_up_the_indices_of_all_hosts(server: SearchServer, tmp_path: Path) -> None:
     hosts = {
         name: {"fluent_bit_indices": [{"url": server.url, "index": index, "user": "a", "password": "s3cret-value"}]}

@@ -235,7 +235,9 @@ def _search_loki(backend: Backend, marker: str, since: float) -> bool:
 
 
 def _search_elasticsearch(backend: Backend, marker: str, since: float) -> bool:
-    index = urllib.parse.quote(backend.query or "_all", safe="*,-_")
+    # The line is in one of the indices that a date in the name stands for.
+    names = re.sub(r"%[^,]*", "*", backend.query or "_all")
+    index = urllib.parse.quote(names, safe="*,-_")
     seconds = TIMEOUTS_PER_REQUEST * backend.timeout
     deadline = time.monotonic() + seconds
 

@@ -5,11 +5,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from ..base.errors import LogsError
-from . import dead_letters, formats, inputs, listeners, long_lines, outputs, queues, redact, snippet
+from . import dead_letters, formats, inputs, listeners, long_lines, origin, outputs, queues, redact, snippet
 from . import inputs as heartbeat
 
 METRICS_PORT = 2020
@@ -70,17 +70,12 @@ def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
             # Lua rounds large integers, which a parser in the snippet can produce.
             *outputs.build_filters(all_outputs),
             *snippet.build_sections(own, "filters"),
-            *_build_hostname_filters(kinds, options.get("hostname") or "${HOSTNAME}"),
+            *origin.build_filters(kinds, own, options.get("hostname") or "${HOSTNAME}"),
             # Truncate last, so that no other filter sees a part of a line, or makes a line longer again.
             dict(long_lines.FILTER),
         ],
         "outputs": listeners.route_logs_only(all_outputs, kinds),
     }
-
-
-def _build_hostname_filters(kinds: Iterable[Any], hostname: str) -> list[formats.Section]:
-    """Add the host's name to lines of files. Records of the other inputs name their origin themselves."""
-    return [{"name": "modify", "match": kind, "add": f"hostname {hostname}"} for kind in inputs.TAILED if kind in kinds]
 
 
 def render(options: Mapping[str, Any], config_format: str) -> str:

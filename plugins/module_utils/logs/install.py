@@ -187,11 +187,12 @@ class Installation:
         if code != 0 or ignored:
             raise LogsError(f"systemd rejects the unit: {(' '.join(ignored) or output)[-1000:]} Nothing was changed.")
 
-    def install(self, changes: Sequence[Change]) -> None:
+    def install(self, changes: Sequence[Change], *, reload_unit: bool = False) -> None:
         """Write the files, restart the service, and wait until it is up. On failure, roll back.
 
         The rollback restores the files. It restarts the service if it was running before, and stops it otherwise.
-        It also disables the service if it was not enabled before.
+        It also disables the service if it was not enabled before. With `reload_unit`, systemd reads the unit again
+        although it has not changed, and so forgets a drop-in that was removed.
 
         Raises LogsError.
         """
@@ -201,6 +202,8 @@ class Installation:
                 for path in (change.path for change in changes if change.after):
                     _make_parent(path)
                 apply_changes(changes)
+            if reload_unit:
+                self._systemctl("daemon-reload")
             self._restart(changes)
         except LogsError as error:
             error.args = (f"{error} The previous files were restored, and {self._roll_back(changes, before)}.",)

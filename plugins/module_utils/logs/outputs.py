@@ -23,7 +23,7 @@ from typing import Any
 from urllib.parse import quote
 
 from ..base.errors import LogsError
-from . import s3
+from . import index_names, s3
 from .formats import Section
 from .lua import build_lua_filter
 from .queues import CONNECTIONS, get_retry_limit
@@ -207,11 +207,15 @@ def _build_opensearch(spec: Mapping[str, Any]) -> Section:
     # needs nanoseconds; otherwise equal lines in the same millisecond become one document. `es`
     # cannot use these IDs, because it treats "all lines exist already" as an error, and would retry the chunk forever.
     ids = {"generate_id": "on", "time_key_nanos": "on"}
-    return {**_build_index(spec), **ids, **_WHOLE_RESPONSE, **_build_auth(spec, "")}
+    index = _build_index(spec)
+    dates = index_names.build_date_options(str(index["index"]))
+    return {**index, **dates, **ids, **_WHOLE_RESPONSE, **_build_auth(spec, "")}
 
 
 def _build_index(spec: Mapping[str, Any]) -> Section:
-    return {"index": spec.get("index") or "logs", "suppress_type_name": "on", "replace_dots": "on"}
+    index = spec.get("index") or "logs"
+    index_names.check(str(index))
+    return {"index": index, "suppress_type_name": "on", "replace_dots": "on"}
 
 
 def _build_opentelemetry(spec: Mapping[str, Any]) -> Section:

@@ -5,30 +5,31 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ..base.errors import LogsError
-from ..base.module_options import list_unknown
+from ..base.owned_files import Change
 from ..base.redaction import find_inline_secrets, looks_like_token
 from ..base.secret_values import clean_secret
-from . import defaults, fluent_bit, kubernetes, listeners, preflight, rotation, s3, snippet
+from . import (
+    defaults,
+    fluent_bit,
+    kubernetes,
+    listeners,
+    option_types,
+    origin,
+    preflight,
+    rotation,
+    s3,
+    snippet,
+    takeover,
+)
 from .formats import PARSERS_FILE
 from .inputs import UNIT
 from .install import UNITS_DIRECTORY, CommandRunner, File, Installation, environment_file, metrics_ready
 from .outputs import PRIMARY, SECONDARY
 
-_OPTIONS = {
-    "input": {"type", "path", "exclude", "read_from_tail", *listeners.OPTIONS},
-    "output": {
-        "preset", "type", "host", "port", "tls", "ca_file", "user", "token_env", "uri", "compress", "queue_max_bytes",
-        "labels", "tenant", "index", "time_key", "dataset", "hour_label",
-    },
-    "local_file": {"path", "max_bytes", "keep"},
-    "s3": set(s3.OPTIONS),
-}  # fmt: skip
-_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _PASSTHROUGH_OPTIONS = (
     "queue_max_bytes",
     "outage_seconds",
@@ -50,40 +51,94 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
 
     Raises LogsError.
     """
-    absent, manifest = params["state"] == "absent", params["manifest"]
     secrets = _validate_secrets(params["secrets"])
-    service = UNIT if params["unit"] is not None else None
-    options = {} if absent else _build_options(_fill_in(params, defaults.choose(params, root)))
-    duplicate_warnings: list[str] = []
-    if not absent:
-        preflight.validate_options(options, None if manifest else secrets, None if manifest else root)
-        options, duplicate_warnings = rotation.exclude_rotated(options, None if manifest else root)
-        options, position_warnings = rotation.keep_positions(
-            options, "" if manifest else defaults.read_installed(params, root)
-        )
-        duplicate_warnings += position_warnings
-    config = [] if absent else _render_config(params, options)
+    if params["state"] == "absent":
+        return _uninstall(params, run, check_mode, root)
+    options, warnings = _prepare_options(params, secrets, root)
+    config = _render_config(params, options)
     files = _plan_files(params, options, config, secrets)
-    url = f"http://{_get_local_address(options)}:{params['metrics_port']}/api/v2/metrics/prometheus"
-    # For a manifest, validate with placeholder values, because only the pods have the real secrets.
-    variables = [*_list_token_variables(options), *snippet.list_variables(options.get("snippet") or {}), "NODE_NAME"]
-    environment = dict.fromkeys(variables, "x") if manifest else secrets
+    service = takeover.Service(run, root)
+    config_path = config[0].path
+    has_unit = params["unit"] is not None
+    if has_unit and not defaults.read_installed(params, root):
+        files = [*service.plan_backup(params["config_directory"]), *files]
+    # A caller's own unit may start the configuration in a way that cannot be recognized.
+    starts_config = has_unit and config_path in params["unit"]
+
+    def is_ready() -> bool:
+        if starts_config:
+            service.verify(config_path)
+        return metrics_ready(f"http://{_get_local_address(options)}:{params['metrics_port']}/api/v2/metrics/prometheus")
+
     units = [file for file in files if file.path.endswith(".service")]
+    environment = _build_placeholders(options) if params["manifest"] else secrets
     installation = Installation(
-        files, [*config, *units], params["binary"], environment, service, run, lambda: metrics_ready(url), root
+        files, [*config, *units], params["binary"], environment, UNIT if has_unit else None, run, is_ready, root
     )
     changes = installation.plan_changes()
-    validated = not absent and installation.validate(check_mode)
-    restart = not absent and service is not None and (bool(changes) or installation.needs_restart())
+    validated = installation.validate(check_mode)
+    runs_other_config = False
+    if starts_config:
+        service.reject_drop_in(config_path)
+        warnings += service.warn_of_takeover()
+        runs_other_config = service.runs_other_config(config_path)
+    restart = has_unit and (bool(changes) or runs_other_config or installation.needs_restart())
     if not check_mode and (changes or restart):
-        installation.uninstall(changes) if absent else installation.install(changes)
-    warnings = preflight.warnings(options.get("outputs", {})) + duplicate_warnings
-    warnings += listeners.warnings(options.get("inputs", []))
-    warnings += s3.warnings(options.get("s3") or {})
-    result: dict[str, Any] = {"changed": bool(changes) or restart, "validated": validated, "restarted": restart}
-    result.update({"config_map": files[0].content} if manifest and not absent else {})
+        installation.install(changes, reload_unit=runs_other_config)
+    result = {"changed": bool(changes) or restart, "validated": validated, "restarted": restart, "warnings": warnings}
+    if params["manifest"]:
+        result["config_map"] = files[0].content
+    return {**_describe(installation, changes), **result}
+
+
+def _uninstall(params: Mapping[str, Any], run: CommandRunner, check_mode: bool, root: str) -> dict[str, Any]:
+    is_installed = bool(defaults.read_installed(params, root))
+    if not is_installed and takeover.Service(run, root).has_other_unit():
+        # The service is not that of this pipeline.
+        params = {**params, "unit": None}
+    service = UNIT if params["unit"] is not None else None
+    files = _plan_files(params, {}, [], {})
+    installation = Installation(files, [], params["binary"], {}, service, run, lambda: False, root)
+    changes = installation.plan_changes()
+    if changes and not check_mode:
+        installation.uninstall(changes)
+    result = {"changed": bool(changes), "validated": False, "restarted": False, "warnings": []}
+    return {**_describe(installation, changes), **result}
+
+
+def _describe(installation: Installation, changes: Sequence[Change]) -> dict[str, Any]:
     diff = [installation.describe(change) for change in changes]
-    return {"changed_files": [entry["after_header"] for entry in diff], "diff": diff, **result, "warnings": warnings}
+    return {"changed_files": [entry["after_header"] for entry in diff], "diff": diff}
+
+
+def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root: str) -> option_types.Converted:
+    """Return the options for fluent_bit.build_sections(), and the warnings about them. Raises LogsError."""
+    is_on_host = not params["manifest"]
+    host_root = root if is_on_host else None
+    options, type_warnings = _build_options(_fill_in(params, defaults.choose(params, root)))
+    preflight.validate_options(options, secrets if is_on_host else None, host_root)
+    options, duplicate_warnings = rotation.exclude_rotated(options, host_root)
+    installed = defaults.read_installed(params, root) if is_on_host else ""
+    options, position_warnings = rotation.keep_positions(options, installed)
+    own = options["snippet"] or {}
+    warnings = [
+        *preflight.warnings(options["outputs"]),
+        *duplicate_warnings,
+        *position_warnings,
+        *listeners.warnings(options["inputs"]),
+        *s3.warnings(options["s3"]),
+        *type_warnings,
+        *origin.warnings(own),
+        *snippet.warnings(own, fluent_bit.build_sections(options)["inputs"]),
+        *preflight.proxy_warnings(secrets),
+    ]
+    return option_types.Converted(options, warnings)
+
+
+def _build_placeholders(options: Mapping[str, Any]) -> dict[str, str]:
+    """Return the environment with which a manifest is validated. Only the pods have the real secrets."""
+    variables = [*_list_token_variables(options), *snippet.list_variables(options["snippet"] or {}), "NODE_NAME"]
+    return dict.fromkeys(variables, "x")
 
 
 def _fill_in(params: Mapping[str, Any], default: defaults.Defaults) -> dict[str, Any]:
@@ -98,34 +153,24 @@ def _fill_in(params: Mapping[str, Any], default: defaults.Defaults) -> dict[str,
     return filled
 
 
-def _build_options(params: Mapping[str, Any]) -> dict[str, Any]:
-    for number, spec in enumerate(params["inputs"]):
-        _reject_unknown(f"Input {number}", spec, "input")
-    for alias in (PRIMARY, SECONDARY):
-        _reject_unknown(f"The {alias} output", params[alias], "output")
-    _reject_unknown("The s3 output", params.get("s3") or {}, "s3")
-    _reject_unknown("local_file", params["local_file"], "local_file")
-    inputs = [_convert_input(number, spec) for number, spec in enumerate(params["inputs"])]
-    outputs = {alias: _convert_output(alias, params[alias]) for alias in (PRIMARY, SECONDARY)}
+def _build_options(params: Mapping[str, Any]) -> option_types.Converted:
+    inputs = [option_types.convert_input(number, spec) for number, spec in enumerate(params["inputs"])]
+    outputs = {alias: option_types.convert_backend(alias, params[alias]) for alias in (PRIMARY, SECONDARY)}
+    s3_copy = option_types.convert_s3(params.get("s3") or {})
+    local_file = option_types.convert_local_file(params["local_file"])
     _reject_secrets(params)
     options = {
-        "inputs": inputs,
-        "outputs": outputs,
-        "local_file": params["local_file"],
-        "s3": params.get("s3"),
+        "inputs": [converted.options for converted in inputs],
+        "outputs": {alias: converted.options for alias, converted in outputs.items()},
+        "local_file": local_file.options,
+        "s3": s3_copy.options,
         "dead_letter_max_bytes": params.get("dead_letter_max_bytes"),
         "redact": params.get("redact"),
         "snippet": params.get("snippet"),
         **{n: params[n] for n in _PASSTHROUGH_OPTIONS},
     }
-    return kubernetes.pod_options(options) if params["manifest"] else options
-
-
-def _reject_unknown(owner: str, spec: Mapping[str, Any], kind: str) -> None:
-    unknown = list_unknown(spec, _OPTIONS[kind])
-    if unknown:
-        valid = ", ".join(sorted(_OPTIONS[kind]))
-        raise LogsError(f"{owner} has unknown options: {', '.join(unknown)}. Valid options: {valid}.")
+    warnings = [text for converted in (*inputs, *outputs.values(), s3_copy, local_file) for text in converted.warnings]
+    return option_types.Converted(kubernetes.pod_options(options) if params["manifest"] else options, warnings)
 
 
 def _reject_secrets(params: Mapping[str, Any]) -> None:
@@ -144,50 +189,9 @@ def _reject_secrets(params: Mapping[str, Any]) -> None:
         )
 
 
-def _parse_boolean(label: str, value: Any) -> bool:
-    text = str(value).lower()
-    if text not in ("true", "false", "yes", "no", "on", "off"):
-        raise LogsError(f"{label} is not a boolean: {value!r:.40}.")
-    return text in ("true", "yes", "on")
-
-
-def _convert_input(number: int, spec: Mapping[str, Any]) -> dict[str, Any]:
-    converted = dict(spec)
-    listeners.reject_foreign_options(number, spec)
-    if converted.get("tls") is not None:
-        converted["tls"] = _parse_boolean(f"Input {number}'s tls", converted["tls"])
-    if converted.get("read_from_tail") is not None:
-        if converted.get("type") != "journal":
-            raise LogsError(f"Input {number} sets read_from_tail, which only the journal type supports.")
-        converted["read_from_tail"] = _parse_boolean(f"Input {number}'s read_from_tail", converted["read_from_tail"])
-    return converted
-
-
-def _convert_output(alias: str, spec: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options cast to their proper types. Ansible's templates turn numbers and booleans into strings."""
-    converted = dict(spec)
-    for name in ("port", "queue_max_bytes"):
-        if converted.get(name) is not None:
-            try:
-                converted[name] = int(converted[name])
-            except ValueError:
-                raise LogsError(f"The {alias} output's {name} is not a number: {converted[name]!r:.40}.") from None
-    for name in ("tls", "compress", "hour_label"):
-        if converted.get(name) is not None:
-            converted[name] = _parse_boolean(f"The {alias} output's {name}", converted[name])
-    if converted.get("token_env") and not _NAME.fullmatch(str(converted["token_env"])):
-        raise LogsError(
-            f"The {alias} output's token_env must be the name of an environment variable, such as LOKI_TOKEN, not a "
-            "token."
-        )
-    if converted.get("labels") is not None and not isinstance(converted["labels"], dict):
-        raise LogsError(f"The {alias} output's labels are not a dictionary.")
-    return converted
-
-
 def _validate_secrets(secrets: Mapping[str, Any]) -> dict[str, str]:
     for name in secrets:
-        if not _NAME.fullmatch(name):
+        if not option_types.VARIABLE_NAME.fullmatch(name):
             raise LogsError("The name of a secret is not a valid variable name: use letters, digits and _.")
     return {name: clean_secret(str(value), "password") for name, value in secrets.items() if value is not None}
 

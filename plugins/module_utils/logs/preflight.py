@@ -80,6 +80,22 @@ def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
     ]
 
 
+def proxy_warnings(environment: Mapping[str, str]) -> list[str]:
+    """Return warnings about proxy variables that Fluent Bit 5.1.1 reads differently from other programs."""
+    variables = {name.upper(): value for name, value in environment.items()}
+    if not variables.get("HTTP_PROXY"):
+        return [
+            f"The variable {name} has no effect: Fluent Bit reads only HTTP_PROXY, also for TLS. Use that name."
+            for name in ("HTTPS_PROXY", "ALL_PROXY")
+            if variables.get(name)
+        ]
+    direct_hosts = variables.get("NO_PROXY", "")
+    has_pattern = re.search(r"(^|,) *\.|[*/]", direct_hosts) is not None and direct_hosts != "*"
+    if has_pattern:
+        return ["A domain, wildcard or network in NO_PROXY has no effect. List each host as its output names it."]
+    return []
+
+
 def validate_options(
     options: Mapping[str, Any],
     environment: Optional[Mapping[str, str]],

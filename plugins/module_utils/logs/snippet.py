@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
 from typing import Any
 
 from ..base.errors import LogsError
@@ -68,12 +69,16 @@ end
 
 def build_sections(snippet: Mapping[str, Any], kind: str) -> list[Section]:
     """Return the sections of one of KINDS, with lowercase option names and an alias. Raises LogsError."""
+    sections = _build_own_sections(snippet, kind)
+    return [part for section in sections for part in _guard(section)] if kind == "filters" else sections
+
+
+def _build_own_sections(snippet: Mapping[str, Any], kind: str) -> list[Section]:
     unknown = sorted(map(str, set(snippet) - set(KINDS)))
     entries = snippet.get(kind) or []
     if unknown or not isinstance(entries, list) or not all(isinstance(entry, Mapping) for entry in entries):
         raise _refuse("the snippet", f"its keys must be {', '.join(KINDS)}, each with a list of dictionaries")
-    sections = [_build_section(kind, number, entry) for number, entry in enumerate(entries)]
-    return [part for section in sections for part in _guard(section)] if kind == "filters" else sections
+    return [_build_section(kind, number, entry) for number, entry in enumerate(entries)]
 
 
 def _guard(section: Section) -> list[Section]:
@@ -182,6 +187,20 @@ def find_problems(sections: Mapping[str, Sequence[Section]]) -> Iterator[str]:
         used = section.get("parser", []) if section["name"].lower() == "parser" else []
         for name in sorted(set(used if isinstance(used, list) else [used]) - set(parsers)):
             yield f"The filter {section['alias']} uses the unknown parser {name}. Add it to the snippet's parsers."
+
+
+def warnings(snippet: Mapping[str, Any], inputs: Sequence[Section]) -> list[str]:
+    """Return a warning for each filter or output that matches the tag of none of these inputs."""
+    # The OTLP input has no tag option.
+    tags = [section.get("tag", "v1_logs") for section in inputs if section["name"] != "dummy"]
+    known = [*tags, "v1_metrics", "v1_traces"] if "v1_logs" in tags else tags
+    return [
+        f"{section['alias']} in the snippet has no effect: its match option fits no tag. The tags are: "
+        f"{', '.join(sorted(set(tags)))}."
+        for kind in ("filters", "outputs")
+        for section in _build_own_sections(snippet, kind)
+        if "match" in section and not any(fnmatchcase(tag, str(section["match"])) for tag in known)
+    ]
 
 
 def list_variables(snippet: Mapping[str, Any]) -> list[str]:

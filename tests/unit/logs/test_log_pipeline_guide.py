@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit, pipeline, preflight
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit, option_types, preflight
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.inputs import INPUTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.outputs import (
     PRESETS,
@@ -49,9 +49,9 @@ def test_an_example_is_valid(example: dict[str, Any]) -> None:
     assert fluent_bit.render(options, variables["format"])
 
 
-@pytest.mark.parametrize("kind", ["input", "output"])
-def test_the_module_documents_every_option(kind: str) -> None:
-    assert {name for name in pipeline._OPTIONS[kind] if name not in DOCUMENTED} == set()
+@pytest.mark.parametrize("names", [option_types.INPUT_OPTIONS, option_types.BACKEND_OPTIONS])
+def test_the_module_documents_every_option(names: set[str]) -> None:
+    assert {name for name in names if name not in DOCUMENTED} == set()
 
 
 @pytest.mark.parametrize("names", [TYPES, INPUTS, tuple(PRESETS)])
