@@ -34,15 +34,21 @@
       retries: 50
       delay: 2
 
-    # Ignore alerts for localhost, because the playbook replaced those targets. Also ignore alerts for mon-2, because
-    # mon-1 was already monitoring it during its installation.
+    - name: Check that Prometheus has never scraped the targets of the package's configuration
+      ansible.builtin.raw: >-
+        curl --silent --fail http://127.0.0.1:9090/api/v1/label/instance/values
+      changed_when: false
+      register: __instances
+      failed_when: __instances.rc != 0 or 'localhost:' in __instances.stdout
+
+    # Ignore alerts for mon-2, because mon-1 was already monitoring it during its installation.
     - name: Check that no other alert was sent
       ansible.builtin.uri:
         url: "{{ lab_control }}/{{ item }}"
       register: __notifications
       failed_when: >-
         __notifications.json.arrived | map(attribute='body.alerts') | flatten | selectattr('status', 'eq', 'firing')
-        | rejectattr('labels.instance', 'match', 'localhost:|mon-2:') | length > 0
+        | rejectattr('labels.instance', 'match', 'mon-2:') | length > 0
       loop: [first, second]
       delegate_to: localhost
       become: false

@@ -397,12 +397,14 @@ groups:
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/filesystem-almost-full.md
 
       # When Alertmanager restarts, one notification fails. Prometheus repeats it after a minute.
+      # After a reload, it has no Alertmanager for one scrape. That can be the last sample of a target that the reload removed.
       - alert: PrometheusNotificationsFailing
         expr: >-
           changes(prometheus_notifications_errors_total{job="prometheus"}[3m]) - resets(prometheus_notifications_errors_total[3m]) >= (2)
           or changes(prometheus_notifications_dropped_total{job="prometheus"}[3m]) - resets(prometheus_notifications_dropped_total[3m]) >= (2)
           unless on (cluster, job, instance) changes(prometheus_notifications_errors_total{job="prometheus"}[3m]) > 0
           or last_over_time(prometheus_notifications_alertmanagers_discovered{job="prometheus"}[2m]) < 1
+          and idelta(prometheus_notifications_alertmanagers_discovered{job="prometheus"}[3m]) == 0
         for: 10s
         labels: {severity: critical, component: prometheus}
         annotations:

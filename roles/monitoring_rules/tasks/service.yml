@@ -4,10 +4,23 @@
     name: "{{ monitoring_rules_service }}"
     state: started
     enabled: true
+    daemon_reload: "{{ not __monitoring_rules_program.stat.exists }}"
   register: __monitoring_rules_started
   when:
     - monitoring_rules_install | bool and __monitoring_rules_present
     - not (ansible_check_mode and __monitoring_rules_configured is changed)
+
+- name: Wait until the new Prometheus is ready
+  ansible.builtin.uri:
+    url: "{{ monitoring_rules_url.rstrip('/') }}/-/ready"
+    use_proxy: false
+  register: __monitoring_rules_ready
+  until: __monitoring_rules_ready.status not in [-1, 503]
+  retries: 60
+  delay: 1
+  # The next task reports the problem.
+  failed_when: false
+  when: __monitoring_rules_started is changed and not ansible_check_mode and monitoring_rules_url is match('http:')
 
 # Unlike a restart, a reload does not interrupt monitoring. The module fails if Prometheus has not loaded the alerts
 # afterwards. If the role installs Prometheus, check mode skips this task, because the package may not be installed yet.

@@ -47,6 +47,7 @@ __monitoring_rules_changed_results: >-
 __monitoring_rules_changed_paths: "{{ __monitoring_rules_changed_results | map(attribute='path', default='') | select | unique }}"
 
 __monitoring_rules_package: prometheus
+__monitoring_rules_hold_file: /run/systemd/system/prometheus.service.d/custodes-not-configured.conf
 __monitoring_rules_config_file: /etc/prometheus/prometheus.yml
 __monitoring_rules_signature: "# Written by the role custodes.security_dr.monitoring_rules"
 __monitoring_rules_header: "{{ __monitoring_rules_signature }}, which replaces the whole file. Previous file: *.orig"

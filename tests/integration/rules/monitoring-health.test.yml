@@ -1044,8 +1044,8 @@ tests:
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-notifications-failing.md
               summary: Prometheus p cannot send its alerts to http://a:9093.
       - {eval_time: 780s, alertname: PrometheusNotificationsFailing}
-      - {eval_time: 800s, alertname: PrometheusNotificationsFailing}
-      - eval_time: 810s
+      - {eval_time: 810s, alertname: PrometheusNotificationsFailing}
+      - eval_time: 820s
         alertname: PrometheusNotificationsFailing
         exp_alerts:
           - exp_labels: {severity: critical, component: prometheus, job: prometheus, instance: p}
@@ -1054,6 +1054,15 @@ tests:
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-notifications-failing.md
               summary: Prometheus p cannot send its alerts.
       - {eval_time: 900s, alertname: PrometheusNotificationsFailing}
+
+  - name: 'PrometheusNotificationsFailing: does not fire for a target that a reload has removed'
+    interval: 10s
+    input_series:
+      - series: prometheus_notifications_alertmanagers_discovered{job="prometheus", instance="localhost:9090"}
+        values: 1 1 1 0 _ _ stale
+    alert_rule_test:
+      - {eval_time: 50s, alertname: PrometheusNotificationsFailing}
+      - {eval_time: 120s, alertname: PrometheusNotificationsFailing}
 
   - name: 'AlertmanagerDeliveryFailing: fires for an unavailable receiver, but not for two retried failures or a restart'
     interval: 10s
