@@ -40,8 +40,8 @@
   tasks:
     - name: Fail if no store is set
       ansible.builtin.fail:
-        msg: "Cannot save the configuration: set vault_recovery_store. Nothing was stored."
-      when: vault_recovery_store | default({}) | length == 0
+        msg: "Cannot save the configuration: set vault_store. Nothing was stored."
+      when: vault_recovery_store | default(vault_store, true) | default({}) | length == 0
 
     - name: Pack, encrypt and store the files
       check_mode: false
@@ -94,7 +94,8 @@
         - name: Encrypt and store the archives of all hosts
           custodes.security_dr.configuration_snapshot:
             stores: >-
-              {{ (vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
+              {{ ((vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
+              or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true))
               + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true))
               | map('combine', __configuration_keys) }}
             directory: "{{ __configuration_local.path }}"

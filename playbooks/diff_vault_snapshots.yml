@@ -6,7 +6,7 @@
 # vault_diff_old, vault_diff_new  A name, a URL, an absolute path, or a time that selects the newest snapshot before it. Default: previous and latest.
 # vault_diff_depth  storage (default) needs no key. objects restores both snapshots, and also names KV version 2 secrets.
 # vault_diff_json  Set to true to print all differences as JSON instead of the table.
-# vault_secrets_store, vault_secrets_node, vault_secrets_paths  Same as in recover_vault_secrets. Only the depth objects needs the last two.
+# vault_store, vault_secrets_node, vault_secrets_paths  Same as in recover_vault_secrets. Only the depth objects needs the last two.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -28,9 +28,12 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_diff_stores: >-
       {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=true)
-      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true) }}
+      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
+      or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true) }}
   module_defaults:
-    custodes.security_dr.vault_snapshot_diff_info: "{{ vault_secrets_node | default({}) }}"
+    custodes.security_dr.vault_snapshot_diff_info: >-
+      {{ ({'key_shares': vault_key_shares | custodes.security_dr.key_shares('vault_key_shares')} if vault_key_shares is defined else {})
+      | combine(vault_secrets_node | default({})) }}
   tasks:
     - name: Compare the snapshots
       custodes.security_dr.vault_snapshot_diff_info:

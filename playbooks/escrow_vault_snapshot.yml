@@ -16,7 +16,7 @@
 # vault_escrow_seal_type  Seal type of the source cluster. Defaults to awskms.
 # vault_escrow_seal_credentials  Secret parameters of the seal stanza. Needed only if neither the environment nor the host's
 #   identity provides credentials.
-# vault_escrow_key_shares  Enough recovery key shares to meet the threshold. The playbook asks for them if they are not set.
+# vault_escrow_key_shares  Enough recovery key shares to meet the threshold. Default: vault_key_shares. If neither is set, the playbook asks.
 # vault_escrow_canaries  KV paths that must be readable in the escrow snapshot without the KMS.
 # vault_escrow_binary  Path or name of the Vault binary. Defaults to `vault`, or to `bao` for a snapshot of OpenBao.
 # vault_escrow_extra_config  Additional HCL for the ephemeral nodes, such as OpenBao's audit stanzas and KMS plugin.
@@ -57,7 +57,7 @@
       no_log: true
       register: __vault_escrow_prompt
       when:
-        - vault_escrow_key_shares | default([]) | length == 0
+        - vault_escrow_key_shares | default(vault_key_shares) | default([]) | length == 0
         - not ansible_check_mode
 
 - name: Create the escrow snapshot
@@ -114,7 +114,7 @@
             snapshot: "{{ __vault_escrow_source }}"
             sha256: "{{ __vault_escrow_snapshot.sha256 }}"
             key_shares: >-
-              {{ vault_escrow_key_shares | default([]) | custodes.security_dr.key_shares('vault_escrow_key_shares')
+              {{ vault_escrow_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_escrow_key_shares')
               | default(__vault_escrow_entered_shares, true) }}
             seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
             seal_options: "{{ vault_escrow_seal | default({}) }}"

@@ -1,10 +1,10 @@
 ---
 # List the snapshots that recover_vault can restore, newest first. Changes nothing.
 #
-#   ansible-playbook custodes.security_dr.list_vault_snapshots -e @recovery.yml --ask-vault-pass
+#   ansible-playbook custodes.security_dr.list_vault_snapshots -e vault_store=s3://BUCKET/prod
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e vault_recovery_snapshot=/var/backups/vault/
 #
-# vault_recovery_store, vault_recovery_snapshot  Same as in recover_vault. A URL or a path selects its own store.
+# vault_store, vault_recovery_snapshot  Same as in recover_vault. A URL or a path selects its own store.
 # vault_snapshot_list_limit  Maximum number of snapshots to list. Default: 35.
 # vault_snapshot_list_json  Set to true to print JSON with the manifests instead of the table.
 
@@ -27,7 +27,8 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_snapshot_configured: >-
-      {{ vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
+      {{ (vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
+      or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true))
       + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true) }}
     __vault_snapshot_listed: >-
       {{ (vault_recovery_snapshot | default('')
@@ -35,7 +36,7 @@
   tasks:
     - name: Fail if no store or directory is set
       ansible.builtin.fail:
-        msg: "Cannot list snapshots: set vault_recovery_store, or set vault_recovery_snapshot to the path of a directory, such as ./snapshots/."
+        msg: "Cannot list snapshots: set vault_store, or set vault_recovery_snapshot to the path of a directory, such as ./snapshots/."
       when: __vault_snapshot_listed | length == 0
 
     - name: Read the list of snapshots and their manifests

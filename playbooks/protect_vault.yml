@@ -16,7 +16,7 @@
 # vault_failover_command  With a second site, the command of fail_over_vault, for the kit. Default: that of the last run.
 # vault_protect_vault  Connection and login options of the Vault modules. Default: the environment and ~/.vault-token.
 # vault_recovery_kubernetes  StatefulSet, if Vault runs in Kubernetes. The playbook then writes a CronJob, and needs no inventory.
-# vault_kit_password, vault_store_credentials, vault_protect_key_shares, vault_snapshot_heartbeat  Answers to the questions, for a run without a terminal.
+# vault_kit_password, vault_store_credentials, vault_key_shares, vault_snapshot_heartbeat  Answers to the questions, for a run without a terminal.
 #
 # The variables of the roles vault_snapshot and vault_restore_test also apply.
 

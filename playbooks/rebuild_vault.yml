@@ -39,15 +39,16 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __rebuild_hosts: "{{ groups[hostvars['localhost'].__vault_sites.group | default('vault')] }}"
     __rebuild_stores: >-
-      {{ vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
+      {{ (vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
+      or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true))
       + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true) }}
     __rebuild_given: "{{ vault_recovery_age_identity | default(__rebuild_stores[0].age_identity, true) | default('') }}"
     __rebuild_identity: "{{ __rebuild_given or __rebuild_prompt.user_input | default('') }}"
   tasks:
     - name: Fail if no store is set
       ansible.builtin.fail:
-        msg: "Cannot rebuild the cluster: set vault_recovery_store. Nothing was changed."
-      when: vault_recovery_store | default({}) | length == 0
+        msg: "Cannot rebuild the cluster: set vault_store. Nothing was changed."
+      when: vault_recovery_store | default(vault_store, true) | default({}) | length == 0
 
     - name: Prompt for the private age key
       custodes.security_dr.secret_prompt:

@@ -1,10 +1,10 @@
 ---
 # Recovers a lost Vault cluster from a Raft snapshot.
 #
-#   ansible-playbook -i inventory custodes.security_dr.recover_vault -e vault_recovery_snapshot=/var/backups/vault/
+#   ansible-playbook -i inventory custodes.security_dr.recover_vault -e vault_store=s3://BUCKET/prod
 #
-# To restore from a store, set vault_recovery_store in the inventory or a variables file, and pass -e
-# vault_recovery_snapshot=latest.
+# The playbook restores the latest snapshot, and asks for the key shares or a token if it needs them. To restore another
+# snapshot, set vault_recovery_snapshot to its name, its time or its path.
 #
 # Before you start, Vault must be running on every node, with an empty data directory. To replace a cluster that holds data, name
 # that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the

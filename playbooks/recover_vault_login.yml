@@ -4,7 +4,7 @@
 #   ansible-playbook custodes.security_dr.recover_vault_login -e @recovery.yml \
 #     -e vault_login_url=https://vault-1:8200 -e vault_login_role=auth/custodes/role/recovery
 #
-# vault_login_url  Address of the leader.
+# vault_login_url  Address of the leader. Default: VAULT_ADDR.
 # vault_login_role  AppRole that gets a new secret ID.
 # vault_login_policies  Policies for a new token that expires after one hour. Alternative to vault_login_role.
 # vault_login_cancel  Set to true to cancel a root token generation that is already in progress.
@@ -12,7 +12,7 @@
 # vault_recovery_ca_cert, vault_recovery_key_shares, vault_recovery_kubernetes, vault_recovery_tls_server_name,
 #   vault_recovery_resolve  Same as for recover_vault.
 #
-# If vault_recovery_key_shares is not set, the playbook prompts for the key shares.
+# If vault_key_shares is not set, the playbook prompts for the key shares.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -33,22 +33,23 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     ansible_pipelining: true
+    __vault_login_url: "{{ vault_login_url | default(lookup('ansible.builtin.env', 'BAO_ADDR', default=lookup('ansible.builtin.env', 'VAULT_ADDR'))) }}"
   tasks:
     - name: Fail if a variable is missing
       ansible.builtin.fail:
-        msg: "Cannot create a login: set vault_login_url, and either vault_login_role or vault_login_policies. Nothing was changed."
-      when: vault_login_url is undefined or (vault_login_role is defined) == (vault_login_policies is defined)
+        msg: "Cannot create a login: set VAULT_ADDR or vault_login_url, and either vault_login_role or vault_login_policies. Nothing was changed."
+      when: __vault_login_url | length == 0 or (vault_login_role is defined) == (vault_login_policies is defined)
 
     - name: Prompt for the key shares
       custodes.security_dr.secret_prompt:
         prompt: Enter the key shares that were valid when the snapshot was taken, separated by spaces, or paste the output of operator init
       no_log: true
       register: __vault_login_prompt
-      when: not ansible_check_mode and vault_recovery_key_shares | default([]) | length == 0
+      when: not ansible_check_mode and vault_recovery_key_shares | default(vault_key_shares) | default([]) | length == 0
 
     - name: Create the credential with a temporary root token
       custodes.security_dr.vault_recovery_login:
-        url: "{{ vault_login_url }}"
+        url: "{{ __vault_login_url }}"
         ca_cert: >-
           {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')))
           | custodes.security_dr.controller_path | default(omit, true) }}
@@ -59,7 +60,7 @@
         kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr.controller_kubeconfig | default(omit, true) }}"
         namespace: ""
         key_shares: >-
-          {{ vault_recovery_key_shares | default([]) | custodes.security_dr.key_shares('vault_recovery_key_shares')
+          {{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_recovery_key_shares')
           or __vault_login_prompt.user_input | default('') | custodes.security_dr.key_shares('the answer') }}
         role: "{{ vault_login_role | default(omit) }}"
         policies: "{{ vault_login_policies | default(omit) }}"

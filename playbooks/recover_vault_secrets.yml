@@ -8,7 +8,8 @@
 # vault_secrets_paths  Objects to compare and restore: a list, or one path. A final slash selects a directory, and * matches any text.
 # vault_secrets_vault  Connection and login options for the live cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
 # vault_ask_token  Set to true to prompt for the token, as a recovery kit does.
-# vault_secrets_store  Snapshot store, such as s3://BUCKET/prod. Defaults to vault_recovery_store.
+# vault_store  Snapshot store, such as s3://BUCKET/prod. vault_secrets_store and vault_recovery_store override it.
+# vault_key_shares  Key shares, for a run without a terminal.
 # vault_secrets_node  Options of the restored node, such as seal_options and restored_role_id. Without a login, the playbook asks for key shares.
 # vault_secrets_snapshot  latest, previous, a name, a time, a URL or a path. Defaults to the newest snapshot before vault_secrets_since, or to latest.
 # vault_secrets_since  Leave out the changes before this time, such as 2026-11-24T14:00:00Z.
@@ -42,7 +43,8 @@
   vars:
     __vault_secrets_configured: >-
       {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=inventory_hostname == 'localhost')
-      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=inventory_hostname == 'localhost') }}
+      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=inventory_hostname == 'localhost')
+      or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=inventory_hostname == 'localhost') }}
     __vault_secrets_source: >-
       {{ vault_secrets_snapshot | default(vault_secrets_since) | default('latest')
       | custodes.security_dr.snapshot_source('vault_secrets_snapshot', __vault_secrets_configured, controller=inventory_hostname == 'localhost') }}
@@ -53,7 +55,8 @@
       else vault_secrets_directory | default('~/vault-secrets-recovery') }}
     __vault_secrets_live: "{{ vault_secrets_vault | default({}) | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}"
     __vault_secrets_options: >-
-      {{ {'key_shares': __vault_secrets_shares.user_input | default('') | custodes.security_dr.key_shares('the answer')}
+      {{ {'key_shares': vault_key_shares | default([]) | custodes.security_dr.key_shares('vault_key_shares')
+      or __vault_secrets_shares.user_input | default('') | custodes.security_dr.key_shares('the answer')}
       | combine(__vault_secrets_live, __vault_secrets_node) }}
     __vault_secrets_confirmation: "{{ vault_secrets_confirm | default(__vault_secrets_prompt.user_input) | default('') | string }}"
     __vault_secrets_grants: >-
@@ -65,7 +68,7 @@
   tasks:
     - name: Fail if the paths or the store are not set
       ansible.builtin.fail:
-        msg: "Cannot compare: set vault_secrets_paths, such as secret/app/db, and vault_secrets_store. Nothing was changed."
+        msg: "Cannot compare: set vault_secrets_paths, such as secret/app/db, and vault_store. Nothing was changed."
       when: vault_secrets_paths | default([]) | length == 0 or __vault_secrets_stores | length == 0
 
     - name: Fail if more than one host is selected
@@ -83,7 +86,7 @@
       no_log: true
       register: __vault_secrets_shares
       when:
-        - __vault_secrets_node.key_shares is not defined
+        - __vault_secrets_node.key_shares is not defined and vault_key_shares | default([]) | length == 0
         - __vault_secrets_node.restored_role_id is not defined or (__vault_secrets_node.seal_options is not defined and
           __vault_secrets_node.seal_credentials is not defined)
 

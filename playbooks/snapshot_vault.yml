@@ -4,6 +4,7 @@
 #   ansible-playbook -i inventory custodes.security_dr.snapshot_vault -e vault_snapshot_dest=/var/backups/vault/
 #
 # vault_snapshot_nodes  API addresses of the nodes. Default: vault_api_addr of the hosts in the inventory group `vault`, or in the active site.
+#   Without an inventory: VAULT_ADDR.
 # vault_snapshot_ca_cert  PEM file with the CA certificates of the nodes. Default: VAULT_CACERT.
 # vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve  Same as for recover_vault.
 # vault_snapshot_auth  Authentication options for the Vault modules, such as auth_method, role_id and secret_id. Default:
@@ -35,7 +36,10 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_snapshot_hosts: "{{ groups[hostvars['localhost'].__vault_sites.group | default('vault')] | default([]) | map('extract', hostvars) }}"
     __vault_snapshot_pod_urls: "{{ __vault_snapshot_pods.pods | default([]) | map(attribute='url') | list }}"
-    __vault_snapshot_nodes: "{{ vault_snapshot_nodes | default(__vault_snapshot_pod_urls or __vault_snapshot_hosts | map(attribute='vault_api_addr') | list) }}"
+    __vault_snapshot_addr: "{{ lookup('ansible.builtin.env', 'BAO_ADDR', default=lookup('ansible.builtin.env', 'VAULT_ADDR')) }}"
+    __vault_snapshot_nodes: >-
+      {{ vault_snapshot_nodes | default(__vault_snapshot_pod_urls or __vault_snapshot_hosts | map(attribute='vault_api_addr') | list
+      or [__vault_snapshot_addr] | select | list) }}
     __vault_snapshot_connection:
       ca_cert: >-
         {{ vault_snapshot_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')), true)

@@ -60,3 +60,25 @@
           heartbeat service: ""
         reports_change: false
       when: lab_extra
+
+    - name: Write a playbook that sets a variable of the agent for one node
+      ansible.builtin.copy:
+        content: !unsafe |
+          - import_playbook: custodes.security_dr.protect_vault
+            vars:
+              vault_snapshot_io_class: "{{ 'best-effort' if inventory_hostname == groups.vault[1] else 'idle' }}"
+        dest: "{{ lab_home }}/site.yml"
+        mode: "0600"
+      when: lab_extra
+
+    - name: Verify that the variables of import_playbook reach that node
+      lab_type:
+        command: ansible-playbook -i inventory site.yml --check
+        chdir: "{{ lab_home }}"
+        env: "{{ lab_estate.environment }}"
+        answers:
+          Password of the recovery kit: "{{ lab_kit_password }}"
+          heartbeat service: ""
+      register: imported
+      failed_when: imported.output | regex_findall('(vault-\d) +:.* changed=[1-9]') != [groups.vault[1]]
+      when: lab_extra

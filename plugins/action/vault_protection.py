@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import os
+from collections import ChainMap
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -106,9 +107,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _read_settings(self, nodes: list[str]) -> dict[str, Any]:
         """Return the variables of the cluster. They may belong to the group all, or only to the group vault."""
-        names = (*SETTINGS, "vault_protect_vault", "vault_recovery_kubernetes")
+        names = (*SETTINGS, "vault_key_shares", "vault_protect_vault", "vault_recovery_kubernetes")
         names += tuple(f"vault_recovery_{name}" for name in ("ca_cert", "tls_server_name", "resolve"))
         settings = {key: one for host in ("localhost", *nodes[:1]) for key, one in self._read(host, names).items()}
+        if "vault_key_shares" in settings:
+            settings.setdefault("vault_protect_key_shares", settings.pop("vault_key_shares"))
         # Its value may refer to secrets that the user passes only to the playbooks of the escrow.
         with suppress(AnsibleError):
             settings.update(self._read(next(iter(nodes), "localhost"), ("vault_escrow_stores",)))
@@ -123,6 +126,27 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _read(self, host: str, names: tuple[str, ...]) -> dict[str, Any]:
         return read_set(self._variables["hostvars"][host], names)
 
+    def _read_role_variables(self, host: str) -> dict[str, Any]:
+        """Return the variables as a role on this host would see them. hostvars lacks the `vars` of import_playbook."""
+        hostvars = self._variables["hostvars"]
+        of_play = {name: self._variables[name] for name in agents.VARIABLES if self._is_set_by_play(name)}
+        on_host = self._templar.copy_with_new_env(
+            available_variables=ChainMap(of_play, hostvars[host], self._variables)
+        )
+        values = {name: on_host.template(value) for name, value in of_play.items()}
+        return {**self._read(host, agents.VARIABLES), **read_set(values, values)}
+
+    def _is_set_by_play(self, name: str) -> bool:
+        if not name.startswith("vault_") or self._variables.get(name) is None:
+            return False
+        inventory = self._variables["hostvars"][self._variables["inventory_hostname"]]
+        if name not in inventory:
+            return True
+        # The value may refer to a variable that only other hosts have.
+        with suppress(AnsibleError):
+            return bool(to_plain(self._templar.template(self._variables[name])) != to_plain(inventory[name]))
+        return False
+
     def _read_site(self, options: Mapping[str, Any], settings: dict[str, Any]) -> Site:
         hosts, sites = {}, options.get("sites")
         outdated = sites["record"]["outdated"] if sites else ()
@@ -133,7 +157,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             result = to_plain(self._variables["hostvars"][name][options["facts"]])
             if "host" not in result:
                 raise ProtectionError(f"Cannot inspect {name}: {result.get('msg')}")
-            hosts[name] = Host(name, self._read(name, agents.VARIABLES), result["host"])
+            hosts[name] = Host(name, self._read_role_variables(name), result["host"])
         nodes, agent_hosts, testers = (
             [hosts[name] for name in options[key] if name not in outdated] for key in ("nodes", "agents", "testers")
         )

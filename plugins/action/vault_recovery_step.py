@@ -23,6 +23,7 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import drop_backup_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
@@ -92,7 +93,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         self._apply_environment()
         settings = Settings(directory="")
         try:
-            settings = read_settings(args["options"], task_vars or {})
+            settings = read_settings(self._add_common_store(args["options"]), task_vars or {})
             settings = replace(settings, escrow_stores=self._read_escrow_stores())
             if previous is None:
                 context = opening.start(settings, terminal, self._task.check_mode)
@@ -106,6 +107,16 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             # Ansible prints the message of an unexpected exception without masking anything.
             error.args = tuple(hide_secrets(settings, item) if isinstance(item, str) else item for item in error.args)
             raise
+
+    def _add_common_store(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Return the options with vault_store, which is read only if the recovery needs a store and has none."""
+        snapshot = str(options.get("snapshot") or "")
+        needs_snapshot = not options.get("quorum") and not options.get("failover")
+        if options.get("store") or not needs_snapshot or _is_path(snapshot):
+            return options
+        value = self._templar.evaluate_expression(trust_as_template("vault_store if vault_store is defined else []"))
+        stores = [drop_backup_options(store) for store in parse_stores(value, "vault_store", controller_path)]
+        return {**options, "store": stores, "snapshot": snapshot or "latest"} if stores else options
 
     def _read_escrow_stores(self) -> list[dict[str, Any]]:
         """Return vault_escrow_stores. Most recoveries do not need it, so a mistake in it must not stop them."""
@@ -123,6 +134,14 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         # On macOS, a forked process crashes if it reads the system's proxy settings.
         if sys.platform == "darwin" and not getproxies_environment():
             os.environ["no_proxy"] = "*"
+
+
+def _is_path(snapshot: str) -> bool:
+    """Return whether vault_recovery_snapshot names a file, a directory or a URL, and not a snapshot in a store."""
+    if snapshot in ("", "latest", "previous"):
+        return False
+    has_directory = "/" in snapshot and not is_in_date_folder(snapshot)
+    return has_directory or os.path.lexists(controller_path(snapshot))
 
 
 def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> Settings:

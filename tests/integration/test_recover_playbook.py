@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from integration.test_store_contract import IDENTITY, RECIPIENTS, put
-from lab.playbook import ROOT, Run, ansible_playbook, make_origin
+from lab.playbook import ROOT, Playbook, Run, ansible_playbook, make_origin, take_snapshot
 from lab.processes import free_port, spawn, wait_for
 from lab.terminal import Terminal
 
@@ -103,3 +103,40 @@ def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
     assert origin.cluster.client(token=origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value
     texts = finished.output + "".join(file.read_text() for file in playbook.directory.glob("recovery-*"))
     assert not [secret for secret in (str(IDENTITY), *origin.keys) if secret in texts]
+
+
+@pytest.mark.extra
+def test_an_inventory_and_vault_store_are_enough(lab, tmp_path, request):
+    origin = make_origin(lab, "kitless", nodes=1, awskms=False, database=False)
+    request.addfinalizer((cluster := origin.cluster).destroy)
+    client = cluster.client()
+    client.sys.enable_secrets_engine("kv", path="custodes", options={"version": "1"})
+    client.write("custodes/canary", value="ok")
+    snapshot = take_snapshot(cluster, tmp_path / "store")
+    manifest_file = snapshot.with_suffix(".snap.json")
+    protected = {"recovery_login": {"role": "auth/custodes/role/recovery"}, "mounts": [{"path": "custodes/"}]}
+    manifest_file.write_text(json.dumps({**json.loads(manifest_file.read_text()), "dependencies": protected}))
+    cluster.wipe_and_start()
+    playbook = Playbook({}, tmp_path / "vault-recovery")
+    request.addfinalizer((terminal := Terminal()).close)
+    command = terminal.attach([*ansible_playbook(), "-vvv", "-i", str(origin.inventory), "-e", "vault_store=./store"])
+    environment = {**playbook.environment, "TERM": "xterm", "PYTHONUNBUFFERED": "1", "PWD": str(tmp_path)}
+    environment["VAULT_CACERT"] = str(cluster.ca_file)
+    with (log_file := tmp_path / "output").open("wb") as log:
+        process = spawn([*command, "custodes.security_dr.recover_vault"], log, env=environment, cwd=tmp_path)
+    run = Run(process, log_file, playbook.directory)
+    request.addfinalizer(lambda: run.has_ended or run.kill_all())
+
+    def answer(prompt, text):
+        wait_for(prompt, lambda: run.has_ended or (prompt in run.output and terminal.is_read_by(process.pid)), 300)
+        assert not run.has_ended, run.output[-3000:]
+        terminal.type(f"{text}\r")
+
+    answer("enter a token", origin.root_token)
+    answer("Enter the key shares", " ".join(origin.keys))
+    finished = run.finish()
+
+    assert finished.rc == 0, finished.output[-3000:]
+    assert [(read["path"], read["readable"]) for read in finished.record["secrets"]] == [("custodes/canary", True)]
+    texts = finished.output + "".join(file.read_text() for file in playbook.directory.glob("*.*"))
+    assert origin.root_token not in texts

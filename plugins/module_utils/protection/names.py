@@ -5,13 +5,12 @@
 
 from __future__ import annotations
 
+from ..vault import own_objects
+
 MARK = "Managed by custodes.security_dr.protect_vault"
 """The description of each mount, and the first comment line of each policy."""
 
-KV_MOUNT = "custodes"
-CANARY = f"{KV_MOUNT}/canary"
-"""The path for ``vault kv get``. The mount is KV version 2."""
-AUTH_MOUNT = "custodes"
+KV_MOUNT, CANARY, AUTH_MOUNT = own_objects.KV_MOUNT, own_objects.CANARY, own_objects.AUTH_MOUNT
 
 SNAPSHOT, RECOVERY, RESTORE_TEST = "snapshot", "recovery", "restore-test"
 ROLES = (SNAPSHOT, RECOVERY, RESTORE_TEST)

@@ -18,9 +18,10 @@ from .assessment_fixes import format_span
 from .nodes import Host
 from .observation import Cluster, Protection
 from .placement import Place, Placement
-from .questions import KEY_SHARES
 from .site import Site
 from .storage import Options
+
+_GIVE_SHARES = "Enter them at the prompt, or set vault_key_shares"
 
 
 class ShareUse(Enum):
@@ -102,7 +103,7 @@ class Plan:
         if not self.cluster.is_shamir:
             return self.placement.reason
         if self.share_use is ShareUse.PROOF and self._lacks_shares:
-            return f"it needs {self.cluster.threshold} unseal key shares. Enter them at the prompt, or set {KEY_SHARES}"
+            return f"it needs {self.cluster.threshold} unseal key shares. {_GIVE_SHARES}"
         return self.controller_obstacle
 
     @property
@@ -115,9 +116,7 @@ class Plan:
         if self.placement.place is Place.NOWHERE:
             return "no host runs the restore test. Use the playbook escrow_vault_snapshot"
         if self._lacks_shares:
-            return (
-                f"it needs {self.cluster.threshold} recovery key shares. Enter them at the prompt, or set {KEY_SHARES}"
-            )
+            return f"it needs {self.cluster.threshold} recovery key shares. {_GIVE_SHARES}"
         return ""
 
     @property

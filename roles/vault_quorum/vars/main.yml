@@ -13,7 +13,7 @@ __vault_quorum_options:
   resolve: "{{ vault_recovery_resolve | default(none) }}"
   namespace: "{{ vault_recovery_namespace | default(none) }}"
   store: "{{ vault_recovery_store | default(none) }}"
-  key_shares: "{{ vault_recovery_key_shares | default(none) }}"
+  key_shares: "{{ vault_recovery_key_shares | default(vault_key_shares) | default(none) }}"
   auth: "{{ vault_recovery_auth | default(none) }}"
   generate_root_enabled: "{{ vault_recovery_generate_root_enabled | default(none) }}"
   canaries: "{{ vault_recovery_canaries | default(none) }}"

@@ -14,7 +14,7 @@ vault_recovery_namespace: ""
 # "previous", a snapshot name or a timestamp. A timestamp selects the newest snapshot that was taken at or before it.
 vault_recovery_snapshot: ""
 # Snapshot store. It takes the same options as a store in the vault_snapshot_fetch module, such as type, bucket and
-# prefix.
+# prefix. If empty, vault_store is used.
 vault_recovery_store: {}
 # More stores. The recovery uses the newest valid copy in any of the stores.
 vault_recovery_other_stores: []
@@ -42,7 +42,7 @@ vault_recovery_origin_isolated: false
 
 # Key shares of the source cluster: recovery key shares for auto-unseal, or unseal key shares for a Shamir seal. Keep
 # them in Ansible Vault.
-vault_recovery_key_shares: []
+vault_recovery_key_shares: "{{ vault_key_shares | default([]) }}"
 # Authentication options for the restored cluster, such as auth_method, role_id and secret_id.
 vault_recovery_auth: {}
 # Set to true if the node configuration allows generating a root token from key shares. Vault 2 and newer

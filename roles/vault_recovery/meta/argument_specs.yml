@@ -24,6 +24,7 @@ argument_specs:
           - Snapshot store as a URL, a path or a dictionary, like an entry in the C(stores) option of
             M(custodes.security_dr.vault_snapshot_fetch). The snapshot is downloaded to O(vault_recovery_directory). If
             a snapshot is invalid, the recovery uses the previous snapshot, and the recovery record lists the rejected snapshot.
+          - If empty, the recovery uses C(vault_store), and by default its latest snapshot.
         type: raw
         default: {}
         no_log: true
@@ -38,12 +39,15 @@ argument_specs:
       vault_recovery_auth:
         description: >-
           Credentials for reading the canaries from the restored cluster. Accepts the authentication options of the
-          Vault modules.
+          Vault modules. If the cluster has no mount C(auth/approle), an AppRole's mount defaults to that of the recovery login in the manifest.
+          Without credentials, the recovery generates a root token from key shares, or asks for a token if the nodes refuse that.
         type: dict
         default: {}
         no_log: true
       vault_recovery_canaries:
-        description: Paths of KV secrets that every node must be able to read.
+        description: >-
+          Paths of KV secrets that every node must be able to read. If empty, the recovery reads the canary of C(protect_vault), if the manifest
+          shows it and O(vault_recovery_auth) is empty or is a login of C(protect_vault).
         type: list
         elements: str
         default: []
@@ -53,8 +57,8 @@ argument_specs:
           - If the cluster uses a Shamir seal, the key shares unseal the nodes. If O(vault_recovery_auth) is empty, they
             are also used to generate the root token that reads the canaries.
           - A list, one string, or the output of C(operator init) as text, JSON or YAML.
+          - The default is C(vault_key_shares).
         type: raw
-        default: []
         no_log: true
       vault_recovery_confirm:
         description: Name of the cluster whose data may be replaced. Only required if the cluster holds data.

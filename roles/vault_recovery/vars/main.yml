@@ -40,6 +40,7 @@ __vault_recovery_options:
   failover: "{{ vault_recovery_failover }}"
   typed_confirmation: "{{ __vault_recovery_confirmation.user_input | default(none) }}"
   typed_key_shares: "{{ __vault_recovery_prompt.user_input | default(none) }}"
+  typed_login: "{{ __vault_recovery_login_prompt.user_input | default(none) }}"
   typed_lease_answer: "{{ __vault_recovery_lease_prompt.user_input | default(none) }}"
   typed_age_identity: "{{ __vault_recovery_age_prompt.user_input | default(none) }}"
   versions:

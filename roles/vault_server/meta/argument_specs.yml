@@ -199,9 +199,8 @@ argument_specs:
       vault_server_unseal_keys:
         description: Key shares that unseal a restarted node if the seal type is V(shamir). If you use this seal
           type and do not set the key shares, the role fails after it restarts the first node. A list, one string, or
-          the output of C(operator init).
+          the output of C(operator init). The default is C(vault_key_shares).
         type: raw
-        default: []
         no_log: true
       vault_server_upgrade_snapshot:
         description: Whether to take a snapshot before the first node restarts with another version. By default, the role runs the nightly backup on the leader.

@@ -33,7 +33,7 @@ def read(inventory=INVENTORY, **options):
         ({"nodes": [f"https://user:{SECRET}@vault-1:8200"]}, "vault-1:8200"),
         ({"nodes": [f"{URL}/?token={SECRET}"]}, "vault-1:8200"),
         ({"snapshot": ""}, "vault_recovery_snapshot"),
-        ({"snapshot": "latest"}, "vault_recovery_store"),
+        ({"snapshot": "latest"}, "vault_store"),
         ({"directory": ""}, "vault_recovery_directory"),
         ({"auth": {"secretid": SECRET}}, "secretid"),
         ({"auth": {SECRET: None}}, "vault_recovery_auth"),

@@ -19,12 +19,15 @@ from ...base.errors import VaultConfigError, VaultError
 from ...base.redaction import Redactor, list_values, mask_values
 from ...base.secret_values import clean_secret
 from ...base.text import escape_message, escape_result
+from ...snapshot.chosen import ChosenSnapshot
+from ...snapshot.manifest import Manifest
 from ...vault import auth
 from ...vault.client import VaultClient
 from ...vault.connection import Connection
 from ...vault.generate_root import generate_root
 from ...vault.operator import revoke
 from ...vault.statefulset import StatefulSet, open_statefulset
+from . import manifest_defaults
 from .facts import State
 from .journal import Journal, check_lock
 from .run import Run
@@ -78,6 +81,11 @@ class Context:
     outcome: dict[str, Any] = field(default_factory=dict)
     cleanup: ExitStack = field(default_factory=ExitStack)
     tokens: list[str] = field(default_factory=list, repr=False)
+
+    def use_manifest(self) -> None:
+        """Complete the settings from the manifest of the chosen snapshot."""
+        chosen = self.state.get("chosen") or ChosenSnapshot()
+        self.settings = manifest_defaults.apply(self.settings, chosen.get("manifest") or Manifest())
 
     @property
     def state(self) -> State:
@@ -235,7 +243,7 @@ def hide_secrets(settings: Settings, message: str) -> str:
     sources = (settings.auth, *settings.stores, *settings.escrow_stores)
     nested = [options.get(name) for options in sources for name in _SECRET_OPTIONS]
     secrets = list_values([settings.shares, settings.target_key_shares, settings.target_token, nested])
-    secrets += list_values(settings.typed_token or "")
+    secrets += list_values([settings.typed_token or "", settings.typed_login or ""])
     secrets += list_values([*map(clean_secret, secrets)])
     masked = mask_values(_make_redactor(settings).text(message), [*secrets, *map(escape_message, secrets)])
     return escape_message(masked)

@@ -86,7 +86,9 @@ def resume(settings: Settings, terminal: Terminal, previous: Mapping[str, Any]) 
             "Cannot continue the recovery: this run has not started it, because steps were skipped (--tags, "
             "--skip-tags, --start-at-task). Nothing was changed. Run the playbook again without these options."
         )
-    return Context(settings, journal, terminal)
+    context = Context(settings, journal, terminal)
+    context.use_manifest()
+    return context
 
 
 def open_journal(directory: Path, nodes: Sequence[str], now: datetime, lock_id: str, *, writes: bool) -> Opened:

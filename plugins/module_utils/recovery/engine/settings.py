@@ -107,6 +107,7 @@ class Settings:
     ask_token: bool = False
     typed_confirmation: str | None = None
     typed_token: str | None = None
+    typed_login: str | None = None
     typed_lease_answer: str | None = None
     typed_key_shares: str | None = None
     typed_age_identity: str | None = None
@@ -138,9 +139,17 @@ class Settings:
         return drop_repeated(self.target_key_shares) or self.shares
 
     @property
+    def has_auth(self) -> bool:
+        """Whether a variable sets the login. A client certificate without an auth method only opens the connection."""
+        return sorted(self.auth) not in ([], ["cert_auth_private_key", "cert_auth_public_key"])
+
+    @property
     def login(self) -> dict[str, Any]:
-        """The login to the restored cluster. A client certificate without an auth method only opens the connection."""
-        return {} if sorted(self.auth) == ["cert_auth_private_key", "cert_auth_public_key"] else self.auth
+        """The login to the restored cluster, from the variable or from the prompt."""
+        if self.has_auth:
+            return self.auth
+        token = (self.typed_login or "").strip()
+        return {"auth_method": "token", "token": token} if token else {}
 
     @property
     def accepted_risks(self) -> list[str]:
@@ -234,12 +243,12 @@ class Settings:
             yield problem
         if not self.snapshot and not self.quorum:
             yield (
-                "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or set it to "
-                "'latest' and set vault_recovery_store."
+                "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or set "
+                "vault_store to restore the latest snapshot of a store."
             )
         if self.snapshot in ("latest", "previous") and not self.store and not self.failover_to:
             yield (
-                f"The snapshot '{self.snapshot}' needs vault_recovery_store. Set that variable, or set "
+                f"The snapshot '{self.snapshot}' needs a store. Set vault_store, or set "
                 "vault_recovery_snapshot to the path of a snapshot or a directory."
             )
         if not self.directory:

@@ -71,6 +71,8 @@ def _preflight(journal: Journal, settings: Settings, observe: Observe) -> Iterat
     if progress.is_half_initialized and can_set_aside(journal, run.nodes[:1]) and not run.check_mode:
         yield Step.SET_ASIDE_FIRST
     yield from _replace_lost_seal(journal, settings)
+    if progress.lacks_login:
+        yield Step.ASK_LOGIN
     yield Step.PLAN
     if run.action == NOTHING:
         return

@@ -27,6 +27,7 @@ from ...stores import open_store
 from ...stores.base import Store
 from ...stores.options import STORES_SPEC
 from ...stores.prefixes import describe_stray_character
+from ...vault import generate_root
 from ...vault.addresses import spelled_as
 from ...vault.cluster import read_cluster
 from ...vault.products import common_product
@@ -64,6 +65,7 @@ def choose(context: Context) -> None:
     chosen = context.clean(found.to_dict())
     manifest = chosen.get("manifest") or Manifest()
     context.journal.get(RestoreRun).origin_urls = _list_origin_urls(context, manifest.get("node") or "")
+    context.journal.get(RestoreRun).lacks_login = _lacks_login(context)
     context.record(
         "Choose the snapshot",
         {"chosen": chosen, "dynamic_canaries": settings.dynamic_canaries, "product": _read_product(context)},
@@ -71,6 +73,7 @@ def choose(context: Context) -> None:
         raft_index=chosen.get("index", manifest.get("index", "unknown")),
         skipped_snapshots=[one["name"] for one in chosen["rejected"]],
     )
+    context.use_manifest()
 
 
 def _warn_about_prefixes(context: Context) -> None:
@@ -135,6 +138,19 @@ def _read_product(context: Context) -> str | None:
         if up := [url for url, node in context.observe().items() if node.up]:
             return common_product(node.product for node in read_cluster(context.pollers(up[:1])).nodes)
     return context.state.get("product")
+
+
+def _lacks_login(context: Context) -> bool:
+    """Return whether the plan would fail because nothing can log in. If no node responds, the plan reports that."""
+    settings = context.settings
+    if settings.login or settings.drill:
+        return False
+    with suppress(CustodesError):
+        (first,) = context.pollers(context.nodes[:1])
+        node = read_cluster([first]).nodes[0]
+        is_allowed = generate_root.is_allowed(first) if node.http_status == 200 else None
+        return bool(generate_root.refusal_reason([node.to_dict()], is_allowed, settings.generate_root_enabled))
+    return False
 
 
 def lock(context: Context) -> None:

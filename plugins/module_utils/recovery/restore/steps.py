@@ -47,6 +47,7 @@ class Step(BaseStep):
     FIND_ESCROW = Work(2, escrow_steps.find_escrow)
     ASK_RECOVERY_SHARES = Work(2, need=prompts.KEY_SHARES)
     COMBINE = Work(2, escrow_steps.combine)
+    ASK_LOGIN = Work(2, need=Prompt(lambda settings: settings.typed_login))
     PLAN = Work(2, preflight_steps.plan)
     ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)
     QUERY_ORIGIN = Work(
