@@ -56,7 +56,7 @@ def test_pdf_works_on_paper(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     assert "isrunningbutsealed" in pages[int(re.findall(r"VaultSealed\(page(\d+)", text)[0]) - 1]
     for value in (
         '"nodes":["https://kv-a.corp.test:8443","https://kv-b.corp.test:8443"]',
-        'bucket:"corp-backups"#noprefix',
+        "vault_store=s3://corp-backups",
         "kv-a(192.0.2.1)",
         "PROMETHEUS,useoneof:watch:9090",
         "https://loki.corp.test:3100",

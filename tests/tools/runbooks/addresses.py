@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -76,17 +77,9 @@ def collect(inventory: Mapping[str, Any]) -> Addresses:
         replacements[json.dumps([f"https://vault-{number}:8200" for number in (1, 2, 3)])] = json.dumps(nodes)
     if data["ca_cert"]:
         replacements["/etc/ansible/files/ca.pem"] = data["ca_cert"]
-    if found["canaries"]:
-        replacements["[secret/dr/canary]"] = json.dumps(found["canaries"])
     if store := next((store for store in stores if store.get("type") == "s3"), None):
-        examples = {
-            "bucket": "example-vault-snapshots",
-            "prefix": "prod",
-            "region": "eu-central-1",
-            "endpoint_url": "https://s3.example.com",
-        }
-        # Replace the whole block. A single line, such as the region, may belong to a seal on another page.
-        block = "\n  ".join(f"{key}: {example}" for key, example in examples.items())
-        replacements[block] = "\n  ".join(f'{key}: "{store[key]}"' if store[key] else f"# no {key}" for key in examples)
+        location = f"s3://{store['bucket']}/{store['prefix']}".rstrip("/")
+        query = "&".join(f"{name}={store[name]}" for name in ("region", "endpoint_url") if store[name])
+        replacements["vault_store=s3://BUCKET/prod"] = shlex.quote(f"vault_store={location}?{query}".rstrip("?"))
     placeholders = {"NODE:8200": "vault", "PROMETHEUS": "prometheus", "HOST:9093": "alertmanager", "LOKI:3100": "loki"}
     return Addresses(sheet, replacements, {text: found[name] for text, name in placeholders.items() if found[name]})
