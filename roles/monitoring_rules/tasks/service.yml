@@ -11,16 +11,17 @@
     - not (ansible_check_mode and __monitoring_rules_configured is changed)
 
 - name: Wait until the new Prometheus is ready
-  ansible.builtin.uri:
-    url: "{{ monitoring_rules_url.rstrip('/') }}/-/ready"
+  custodes.security_dr.http_request:
+    url: "{{ monitoring_rules_url | regex_replace('://.*@', '://') | custodes.security_dr.server_address('prometheus') }}/-/ready"
+    ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
     use_proxy: false
   register: __monitoring_rules_ready
-  until: __monitoring_rules_ready.status not in [-1, 503]
+  until: __monitoring_rules_ready.status | default(503) != 503
   retries: 60
   delay: 1
   # The next task reports the problem.
   failed_when: false
-  when: __monitoring_rules_started is changed and not ansible_check_mode and monitoring_rules_url is match('http:')
+  when: __monitoring_rules_started is changed and not ansible_check_mode
 
 # Unlike a restart, a reload does not interrupt monitoring. The module fails if Prometheus has not loaded the alerts
 # afterwards. If the role installs Prometheus, check mode skips this task, because the package may not be installed yet.

@@ -2,7 +2,7 @@
 # absent removes the restore test. It also removes the agent, unless another agent command is configured.
 vault_restore_test_state: present
 # Snapshot stores, as in the modules. The test reads the newest snapshot, and writes its result beside it.
-vault_restore_test_stores: "{{ vault_store | default([]) }}"
+vault_restore_test_stores: []
 # Options of the restored node, such as seal_options, restored_role_id and allowed_hosts. Key shares are refused.
 vault_restore_test_node: {}
 # KV secrets that must be readable, as for vault kv get.

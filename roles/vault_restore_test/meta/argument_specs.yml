@@ -13,8 +13,9 @@ argument_specs:
       vault_restore_test_stores:
         description:
           - Snapshot stores (URLs, paths or dictionaries), as in the modules. The test reads the newest snapshot, and writes its result beside it.
-          - The default is C(vault_store).
+          - If empty, C(vault_store) is used.
         type: raw
+        default: []
       vault_restore_test_node:
         description:
           - Options of the restored node, such as C(vault_binary), C(seal_options), C(seal_credentials), C(restored_role_id) and C(allowed_hosts).

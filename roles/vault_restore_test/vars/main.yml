@@ -8,7 +8,7 @@ __vault_restore_test_limits:
   memory_max: "{{ vault_restore_test_memory_max }}"
   io_class: "{{ vault_restore_test_io_class }}"
 __vault_restore_test_config:
-  stores: "{{ vault_restore_test_stores | custodes.security_dr.stores('vault_restore_test_stores') }}"
+  stores: "{{ (vault_restore_test_stores or vault_store | default([])) | custodes.security_dr.stores('vault_restore_test_stores') }}"
   node: "{{ vault_restore_test_node }}"
   canaries: "{{ vault_restore_test_canaries }}"
   max_key_loss_percent: "{{ vault_restore_test_max_key_loss_percent | int }}"

@@ -49,7 +49,7 @@ def test_mistake_is_named_without_its_secret(options, variable):
 
 
 def test_mistake_creates_no_file(start, tmp_path):
-    with pytest.raises(RecoveryError, match=r"vault_recovery_store.*vault_recovery_auth"):
+    with pytest.raises(RecoveryError, match=r"vault_store.*vault_recovery_auth"):
         start(snapshot="latest", auth={"typo": "a"})
     assert not list(tmp_path.iterdir())
 
