@@ -106,6 +106,7 @@ def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
 
 
 @pytest.mark.extra
+@pytest.mark.openbao
 def test_an_inventory_and_vault_store_are_enough(lab, tmp_path, request):
     origin = make_origin(lab, "kitless", nodes=1, awskms=False, database=False)
     request.addfinalizer((cluster := origin.cluster).destroy)
