@@ -80,5 +80,5 @@
           Password of the recovery kit: "{{ lab_kit_password }}"
           heartbeat service: ""
       register: imported
-      failed_when: imported.output | regex_findall('(vault-\d) +:.* changed=[1-9]') != [groups.vault[1]]
+      failed_when: imported.output | regex_findall('(kv-[abc]) +:.* changed=[1-9]') != [groups.vault[1]]
       when: lab_extra
