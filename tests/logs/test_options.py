@@ -26,7 +26,7 @@ def test_no_excluded_file_leaves_the_host(tmp_path):
     for name in ("a/debug.log", "a/secret.log", "a/x.tmp.log", "private/a.log", "shipped/z.log"):
         (logs / name).parent.mkdir(parents=True, exist_ok=True)
         (logs / name).write_text(f"{name}\n")
-    exclude = [f"{logs}/a/debug.log", "secret.log", "*.{tmp,old}.log", f"{logs}/private"]
+    exclude = [f"{logs}/a/debug.log", "secret.log", "*.{tmp,old}.log", f"{logs}//./private"]
     inputs = [{"type": "files", "path": [f"{logs}/*/*.log", f"{tmp_path}/app.log"], "exclude": exclude}]
     with LocalPipeline(tmp_path, inputs=inputs) as pipeline:
         pipeline.wait_records(1)
@@ -37,7 +37,7 @@ def test_no_excluded_file_leaves_the_host(tmp_path):
 @FORMATS
 def test_a_line_cannot_set_its_origin(tmp_path, config_format):
     container = tmp_path / f"web_shop_app-{'0' * 64}.log"
-    forged = json.dumps(dict.fromkeys(("hostname", "HOSTNAME", "file", "namespace", "pod"), "forged"))
+    forged = json.dumps(dict.fromkeys(("hostname", "HOSTNAME", "_HOSTNAME", "file", "namespace", "pod"), "forged"))
     container.write_text(f"2026-11-28T10:00:00.0Z stdout F {forged}\n")
     inputs = [{"type": "files", "path": str(tmp_path / "app.log")}, {"type": "containers", "path": str(container)}]
     parse = {"name": "parser", "key_name": "log", "parser": "app", "reserve_data": True}

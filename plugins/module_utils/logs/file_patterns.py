@@ -17,6 +17,8 @@ from ..base.errors import LogsError
 _ALTERNATIVES = re.compile(r"(?<![$\\])\{([^{}]*,[^{}]*)\}")
 _NEXT_PATTERN = re.compile(r",(?![^{}]*\})|\n|\s+(?=/)")
 """A comma outside of braces, a line break, or the space before an absolute path."""
+_REDUNDANT = re.compile(r"/(?:\.?/)+")
+"""With // or /./, an exclusion and a path would spell the same file differently."""
 _NEXT_WILDCARD = re.compile(r"\s+(?=\*)")
 
 
@@ -26,7 +28,7 @@ def join(label: str, value: Any) -> str:
     if any(isinstance(item, (list, dict)) for item in items):
         raise LogsError(f"{label} must be a pattern or a list of patterns. Quote each pattern. Nothing was changed.")
     written = [part for item in items if item for part in _separate(str(item))]
-    patterns = [pattern for part in written for pattern in _expand(part) if pattern]
+    patterns = [_REDUNDANT.sub("/", pattern) for part in written for pattern in _expand(part) if pattern]
     if isinstance(value, str) and "\n" not in value and patterns == _split(value):
         # The name of the file with the read positions depends on this text.
         return value
@@ -69,9 +71,13 @@ def complete_exclusions(exclude: Optional[str], path: Optional[str]) -> Optional
     return exclude if completed == _split(exclude) else ",".join(completed)
 
 
-def warnings(owner: str, path: Optional[str]) -> list[str]:
+def warnings(owner: str, path: Optional[str], exclude: Optional[str]) -> list[str]:
     """Return a warning for each pattern that matches fewer files than it seems to."""
-    messages = []
+    messages = [
+        f"{owner} excludes {pattern!r:.200} as one name with a space. To exclude several names, write a list."
+        for pattern in _split(exclude)
+        if " " in pattern and "/" not in pattern
+    ]
     for pattern in _split(path):
         start = f"{owner} has the path {pattern!r:.200}"
         if "**" in pattern:

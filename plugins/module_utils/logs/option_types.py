@@ -125,8 +125,8 @@ def convert_input(number: int, spec: Mapping[str, Any]) -> Converted:
     foreign = _list_foreign(spec, {"type", *INPUT_TYPES[kind]})
     warnings = [_no_effect(owner, name, f"the type {kind} does not have this option") for name in foreign]
     if INPUT_TYPES[kind] is _TAILED:
+        warnings += file_patterns.warnings(owner, options.get("path"), options.get("exclude"))
         options["exclude"] = file_patterns.complete_exclusions(options.get("exclude"), options.get("path"))
-        warnings += file_patterns.warnings(owner, options.get("path"))
     return Converted(options, warnings)
 
 
@@ -149,6 +149,8 @@ def convert_backend(alias: str, spec: Mapping[str, Any]) -> Converted:
         reasons["ca_file"] = "tls is false"
     if options.get("user") and not options.get("token_env"):
         reasons["user"] = "token_env is not set, so Fluent Bit sends no credentials"
+    if options.get("time_key") in ("log", "file", "hostname"):
+        reasons["time_key"] = "the field of that name replaces the time"
     if options.get("queue_max_bytes") == 0:
         reasons["queue_max_bytes"] = "0 selects the size that all queues have"
     return Converted(options, [_no_effect(owner, name, reason) for name, reason in reasons.items()])

@@ -17,6 +17,7 @@ from . import snippet
 from .formats import Section
 from .inputs import TAILED
 
+_HOST_FIELDS = ("hostname", "HOSTNAME", "_HOSTNAME")
 _LOKI_LABELS = ("namespace", "pod", "container")
 
 
@@ -25,9 +26,9 @@ def build_filters(kinds: Collection[Any], own: Mapping[str, Any], hostname: str)
     # Only with a containers input do these fields select a stream in Loki.
     labels = _LOKI_LABELS if "containers" in kinds else ()
     foreign_fields = {
-        "containers": ("hostname", "HOSTNAME"),
-        "files": ("hostname", "HOSTNAME", *labels),
-        "journal": ("hostname", *labels),
+        "containers": _HOST_FIELDS,
+        "files": (*_HOST_FIELDS, *labels),
+        "journal": ("hostname", "_HOSTNAME", *labels),
         "syslog": labels,
     }
     renames = [_build_rename(kind, names, own) for kind, names in foreign_fields.items() if kind in kinds]

@@ -15,7 +15,8 @@
         name: custodes.security_dr.vault_snapshot
         tasks_from: python
       vars:
-        __vault_snapshot_other_stores: "{{ (vault_restore_test_stores or vault_store | default([])) | custodes.security_dr.stores('vault_restore_test_stores') }}"
+        __vault_snapshot_other_stores: >-
+          {{ (vault_restore_test_stores or vault_store | default([])) | custodes.security_dr.stores('vault_restore_test_stores') }}
 
     - name: Install bubblewrap
       ansible.builtin.package:

@@ -36,6 +36,7 @@ def render(directory, **changed):
         ("secret.log", "*/secret.log"),
         ("/logs/private/", "/logs/private/*"),
         ("/logs/private", "/logs/private,/logs/private/*"),
+        ("/logs//./private", "/logs/private,/logs/private/*"),
         ("*.gz, *.tmp", "*.gz, *.tmp"),
     ],
 )
@@ -62,6 +63,8 @@ def test_a_uri_starts_with_a_slash(tmp_path, uri, sent):
         ({"inputs": [{**FILES, "path": "/logs/**/*.log"}]}, "** matches only one level"),
         ({"inputs": [{**FILES, "path": "/logs/"}]}, "matches no file"),
         ({"inputs": [{**FILES, "path": "logs/*.log"}]}, "Use an absolute path"),
+        ({"inputs": [{**FILES, "exclude": "a.log b.log"}]}, "as one name with a space"),
+        (primary("http", time_key="hostname"), "sets time_key, which has no effect"),
         (primary("loki", index="logs"), "sets index, which has no effect"),
         (primary("http", labels={"a": "b"}), "sets labels, which has no effect"),
         (primary("opensearch", uri="/search"), "sets uri, which has no effect"),
