@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 from collections.abc import Mapping, Sequence
 from dataclasses import fields, replace
 from pathlib import Path
@@ -93,6 +94,7 @@ def _build_request(variables: Mapping[str, Any], servers: Sequence[Mapping[str, 
     escrow_stores = read_stores(variables.get("vault_escrow_stores", []), "vault_escrow_stores", controller=True)
     _add_age_key([*stores, *escrow_stores], variables.get("vault_recovery_age_identity"))
     node = _read_node(variables.get("vault_secrets_node", {}))
+    _require_program(node)
     shares = find_key_shares(variables["vault_key_shares"]) if "vault_key_shares" in variables else _ask_key_shares()
     program, token = str(variables.get("vault_binary", "")), variables.get("vault_proof_token", "")
     if program and not shares and not token:
@@ -108,6 +110,16 @@ def _build_request(variables: Mapping[str, Any], servers: Sequence[Mapping[str, 
         new_program=controller_path(program) if "/" in program else program,
         token=(token or "").strip(),
         stanzas=next((server["stanzas"] for server in servers if server.get("stanzas")), None),
+    )
+
+
+def _require_program(node: NodeOptions) -> None:
+    """Fail before the key holders type their shares."""
+    if node.vault_binary or shutil.which("vault") or shutil.which("bao"):
+        return
+    raise ConfigError(
+        "Cannot prove a snapshot: neither vault nor bao is on PATH. Nothing was started. Copy the program from a node "
+        "to a directory on PATH. vault_binary does not replace that program: it names a second one to compare with."
     )
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import base64
 import os
-from collections import ChainMap
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -17,6 +16,7 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase
+from ansible.template import trust_as_template
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, VaultCipher, build_request
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
@@ -128,11 +128,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _read_role_variables(self, host: str) -> dict[str, Any]:
         """Return the variables as a role on this host would see them. hostvars lacks the `vars` of import_playbook."""
-        hostvars = self._variables["hostvars"]
         of_play = {name: self._variables[name] for name in agents.VARIABLES if self._is_set_by_play(name)}
-        on_host = self._templar.copy_with_new_env(
-            available_variables=ChainMap(of_play, hostvars[host], self._variables)
-        )
+        # As templates, only those variables of the host are evaluated that a value refers to.
+        of_host = {
+            name: trust_as_template(f"{{{{ hostvars[__role_host]['{name}'] }}}}")
+            for name in self._variables["hostvars"][host]
+            if name.isidentifier()
+        }
+        variables = {**self._variables, **of_host, **of_play, "__role_host": host}
+        on_host = self._templar.copy_with_new_env(available_variables=variables)
         values = {name: on_host.template(value) for name, value in of_play.items()}
         return {**self._read(host, agents.VARIABLES), **read_set(values, values)}
 

@@ -62,7 +62,7 @@ def _describe_issuer(issuer: IssuerDeadline, now: float) -> str:
     # Vault compares a new certificate only with its direct issuer.
     effect = _EFFECTS[PERMITS if issuer.is_limited_by_parent else issuer.behavior].format(issuer.role)
     start = f"From {format_time(issuer.usable_until)}" if issuer.usable_until > now else "Already now"
-    return f"{subject} expires at {end}. {start}, {effect}. {advice}"
+    return f"{subject} expires at {end}. {start}, {effect}. To gain time, lower the role's ttl. {advice}"
 
 
 def _report_crl(estate: Estate, crl: CrlDeadline) -> Finding:
