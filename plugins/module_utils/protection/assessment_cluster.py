@@ -135,9 +135,11 @@ def _read_with_login(
         try:
             return reader(Survey(client))
         except VaultPermissionError:
-            # Another permission does not help if Vault refuses the token for every request.
             refusal = find_refusal()
-            return Unknown(str(refusal)) if refusal else Unknown("Permission denied.", permission)
+            if refusal and client.owns_token:
+                # Another permission does not help if Vault refuses every token of this login.
+                return Unknown(str(refusal))
+            return Unknown(str(refusal or "Permission denied."), permission)
         except VaultAuthError:
             return Unknown("The token is not valid.", permission)
         except (VaultError, SnapshotError) as error:
