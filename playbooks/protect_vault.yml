@@ -17,6 +17,7 @@
 # vault_protect_vault  Connection and login options of the Vault modules. Default: the environment and ~/.vault-token.
 # vault_recovery_kubernetes  StatefulSet, if Vault runs in Kubernetes. The playbook then writes a CronJob, and needs no inventory.
 # vault_kit_password, vault_store_credentials, vault_key_shares, vault_snapshot_heartbeat  Answers to the questions, for a run without a terminal.
+# vault_protect_key_shares  Overrides vault_key_shares.
 #
 # The variables of the roles vault_snapshot and vault_restore_test also apply.
 
