@@ -1,25 +1,20 @@
 ---
-# Ansible skips a file that it cannot parse, and continues. If other sources have hosts, the filter's warning is enough.
-- name: Fail if Ansible cannot read the inventory
-  ansible.builtin.fail:
-    msg: "Cannot run this playbook: the inventory has no hosts. {{ __check_limit_inventory | join(' ') }} Nothing was done."
-  run_once: true
-  vars:
-    __check_limit_inventory: "{{ ansible_inventory_sources | custodes.security_dr._inventory_problems }}"
-  when:
-    - __check_limit_inventory | length > 0
-    - groups['all'] | length == 0
-
 # If a play has no hosts, Ansible skips the play and exits with status 0. If --limit excludes localhost, a recovery would
 # do nothing and look like a success. If --tags is used, the recovery would skip steps that later steps depend on.
 - name: Fail if --limit or --tags excludes required hosts or steps
   ansible.builtin.fail:
-    msg: >-
+    msg: "{{ __check_limit_inventory_error if __check_limit_lacks_inventory else __check_limit_selection_error }}"
+  run_once: true
+  vars:
+    # Ansible skips a file that it cannot parse, and continues. If the nodes come from elsewhere, the filter's warning is enough.
+    __check_limit_inventory: "{{ ansible_inventory_sources | custodes.security_dr._inventory_problems }}"
+    __check_limit_has_nodes: "{{ groups['all'] | length > 0 or vault_recovery_nodes is defined or vault_recovery_kubernetes is defined }}"
+    __check_limit_lacks_inventory: "{{ __check_limit_inventory | length > 0 and not __check_limit_has_nodes }}"
+    __check_limit_inventory_error: "Cannot run this playbook: the inventory has no hosts. {{ __check_limit_inventory | join(' ') }} Nothing was done."
+    __check_limit_selection_error: >-
       Cannot run this playbook{{ ' with --limit ' ~ ansible_limit if ansible_limit is defined and __check_limit_missing else '' }}{{
       ' with --tags: its steps depend on each other and have no tags. Nothing was done. Run it again without --tags.'
       if not __check_limit_missing else ': it needs ' ~ __check_limit_missing | unique | join(' and ') ~ '. Nothing was done. ' ~ __check_limit_remedy }}
-  run_once: true
-  vars:
     __check_limit_remedy: >-
       {{ 'Add the missing hosts to the inventory, or select another inventory with -i.' if ansible_limit is not defined else
       'Run it again with --limit ' ~ (ansible_limit ~ ':localhost') | quote ~ ', or without --limit.'
@@ -42,4 +37,4 @@
       {%- endfor -%}
       {{ missing }}
     __check_limit_tags_rejected: "{{ not (__check_limit_allow_tags | default(false)) and 'all' not in ansible_run_tags }}"
-  when: __check_limit_missing | length > 0 or __check_limit_tags_rejected
+  when: __check_limit_lacks_inventory or __check_limit_missing | length > 0 or __check_limit_tags_rejected

@@ -136,8 +136,8 @@ def test_continues_after_a_few_failures_and_retries_failed_hosts_with_limit(flee
     assert retry.rc == 0, retry.output
     assert retry.hosts == {"app-03": "changed", "app-05": "changed"}
     assert retry.unfinished == []
-    # Each task costs time on every host of a large fleet. Only the check of the inventory runs once.
-    assert len(set(re.findall(r"^TASK \[(.*?)\]", retry.output, re.MULTILINE))) <= 7, retry.output
+    # Each task costs time on every host of a large fleet.
+    assert len(set(re.findall(r"^TASK \[(.*?)\]", retry.output, re.MULTILINE))) <= 6, retry.output
 
 
 @pytest.mark.parametrize("outcome", [pytest.param("failed", marks=pytest.mark.extra), "unreachable"])

@@ -29,7 +29,7 @@ def join(label: str, value: Any) -> str:
         raise LogsError(f"{label} must be a pattern or a list of patterns. Quote each pattern. Nothing was changed.")
     written = [part for item in items if item for part in _separate(str(item))]
     patterns = [_REDUNDANT.sub("/", pattern) for part in written for pattern in _expand(part) if pattern]
-    if isinstance(value, str) and "\n" not in value and patterns == _split(value):
+    if isinstance(value, str) and "\n" not in value and patterns == split(value):
         # The name of the file with the read positions depends on this text.
         return value
     return ",".join(patterns)
@@ -50,15 +50,16 @@ def _expand(pattern: str) -> list[str]:
     return [expanded for choice in match[1].split(",") for expanded in _expand(before + choice + after)]
 
 
-def _split(patterns: Optional[str]) -> list[str]:
-    return [pattern.strip() for pattern in (patterns or "").split(",") if pattern.strip()]
+def split(patterns: Any) -> list[str]:
+    """Return the patterns in a value of Fluent Bit's options."""
+    return [pattern.strip() for pattern in str(patterns or "").split(",") if pattern.strip()]
 
 
 def complete_exclusions(exclude: Optional[str], path: Optional[str]) -> Optional[str]:
     """Return the exclusions, in which a file name or a directory also matches the whole path of its files."""
-    deepest = max((pattern.count("/") for pattern in _split(path)), default=0)
+    deepest = max((pattern.count("/") for pattern in split(path)), default=0)
     completed = []
-    for written in _split(exclude):
+    for written in split(exclude):
         pattern = written if written.startswith(("/", "*", "$")) else f"*/{written.removeprefix('./')}"
         if pattern.endswith("/"):
             completed.append(f"{pattern}*")
@@ -68,17 +69,17 @@ def complete_exclusions(exclude: Optional[str], path: Optional[str]) -> Optional
         may_be_directory = pattern.count("/") < deepest and not re.search(r"[*.]", last_name)
         if may_be_directory:
             completed.append(f"{pattern}/*")
-    return exclude if completed == _split(exclude) else ",".join(completed)
+    return exclude if completed == split(exclude) else ",".join(completed)
 
 
 def warnings(owner: str, path: Optional[str], exclude: Optional[str]) -> list[str]:
     """Return a warning for each pattern that matches fewer files than it seems to."""
     messages = [
         f"{owner} excludes {pattern!r:.200} as one name with a space. To exclude several names, write a list."
-        for pattern in _split(exclude)
+        for pattern in split(exclude)
         if " " in pattern and "/" not in pattern
     ]
-    for pattern in _split(path):
+    for pattern in split(path):
         start = f"{owner} has the path {pattern!r:.200}"
         if "**" in pattern:
             messages.append(f"{start}, in which ** matches only one level. Add a pattern for each level, such as */*.")

@@ -26,7 +26,7 @@ from typing import Any, NamedTuple, Optional
 
 from ..base import service_paths
 from ..base.errors import FileError
-from . import inputs, logrotate
+from . import file_patterns, inputs, logrotate
 
 SCRIPT = "custodes-rotated.sh"
 MAX_EXCLUSIONS = 400
@@ -170,10 +170,10 @@ def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str
     specs = [dict(spec) for spec in options["inputs"]]
     edited = {n: spec.get("path") or inputs.CONTAINERS for n, spec in enumerate(specs) if spec["type"] in inputs.TAILED}
     found = [[text.replace("''", "'") for text in match] for match in _TAIL.findall(installed)]
-    old = {state: _split(path.removesuffix(f",{state}.rotated.*")) for path, state in found}
+    old = {state: file_patterns.split(path.removesuffix(f",{state}.rotated.*")) for path, state in found}
     usable = [state for state in old if state.rpartition("/")[0] == inputs.get_storage_path(options)]
     for number, path in list(edited.items()):
-        if state := next((state for state in usable if old.get(state) == _split(path)), None):
+        if state := next((state for state in usable if old.get(state) == file_patterns.split(path)), None):
             specs[number]["state"] = state
             del edited[number], old[state]
     warnings = []
@@ -182,7 +182,11 @@ def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str
         related = [
             state
             for state, patterns in old.items()
-            if any(_overlap_globs(_resolve(one), _resolve(other)) for one in patterns for other in _split(path))
+            if any(
+                _overlap_globs(_resolve(one), _resolve(other))
+                for one in patterns
+                for other in file_patterns.split(path)
+            )
         ]
         free = [state for state in related if state in usable and state not in taken]
         state = free[0] if free else inputs.get_state_path(path, options)
@@ -207,7 +211,11 @@ def render_script(options: Mapping[str, Any]) -> Optional[str]:
     for spec in options["inputs"]:
         if spec.get("rotated"):
             state = spec.get("state") or inputs.get_state_path(spec["path"], options)
-            lists = (_split(spec["path"]), spec["rotated"], [*inputs.UNREADABLE, *_split(spec.get("exclude"))])
+            lists = (
+                file_patterns.split(spec["path"]),
+                spec["rotated"],
+                [*inputs.UNREADABLE, *file_patterns.split(spec.get("exclude"))],
+            )
             arguments = [f"{state}.db", f"{state}.rotated.", *map(",".join, lists), str(MAX_LINKS)]
             calls.append(f"catch_up {shlex.join(arguments)}\n")
     return _SCRIPT + "".join(calls) if calls else None
@@ -248,10 +256,6 @@ def _matches_any(path: str, patterns: Iterable[str]) -> bool:
     return any(fnmatchcase(path, pattern) for pattern in patterns)
 
 
-def _split(patterns: Any) -> list[str]:
-    return [pattern.strip() for pattern in str(patterns or "").split(",") if pattern.strip()]
-
-
 def _split_directory(pattern: str) -> tuple[str, str]:
     """Return the directory before the first wildcard, and the rest with its leading slash."""
     directory = _MAGIC.split(pattern)[0].rpartition("/")[0]
@@ -268,10 +272,10 @@ def _resolve(pattern: str) -> str:
 
 def _resolve_paths(spec: Mapping[str, Any], root: Optional[str]) -> list[_Path]:
     paths = []
-    for pattern in _split(spec.get("path") or (inputs.CONTAINERS if spec["type"] == "containers" else "")):
+    for pattern in file_patterns.split(spec.get("path") or (inputs.CONTAINERS if spec["type"] == "containers" else "")):
         directory, rest = _split_directory(pattern)
         real = pattern if root is None else _resolve(root.rstrip("/") + pattern)
-        paths.append(_Path(directory, real.removesuffix(rest), real, _split(spec.get("exclude"))))
+        paths.append(_Path(directory, real.removesuffix(rest), real, file_patterns.split(spec.get("exclude"))))
     return paths
 
 
@@ -357,7 +361,11 @@ def _describe_overlap(first: int, second: int) -> str:
 def _warn_about_files(specs: Sequence[Mapping[str, Any]], paths: Mapping[int, Sequence[_Path]]) -> Iterator[str]:
     readers: dict[tuple[int, int], tuple[int, str]] = {}
     for number, found in paths.items():
-        excluded = [*inputs.UNREADABLE, *_split(specs[number].get("exclude")), *specs[number].get("rotated", [])]
+        excluded = [
+            *inputs.UNREADABLE,
+            *file_patterns.split(specs[number].get("exclude")),
+            *specs[number].get("rotated", []),
+        ]
         excluded += inputs.exclude_gzip(specs[number].get("path"))
         files = {path.spell(file): file for path in found for file in _list_files(path.real)}
         files = {name: file for name, file in files.items() if not _matches_any(name, excluded)}
