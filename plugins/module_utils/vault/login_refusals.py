@@ -13,18 +13,21 @@ Observed with Vault 1.21.4 and OpenBao 2.6.2, for a client outside the allowed n
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 from ..base.errors import Code, VaultApiError, VaultAuthError, VaultError, VaultPermissionError
 from .client import VaultClient
 from .failures import POLICY_ADVICE
+from .operator import is_leader
 
 _ADDRESS_REFUSAL = re.compile(
     r'source address "([^"]{1,64})" unauthorized \w+ CIDR restrictions on the (role|secret ID)'
 )
 _ADDRESS_OPTIONS = {"role": "secret_id_bound_cidrs of the role", "secret ID": "cidr_list of the secret ID"}
 _NEEDS_NO_POLICY = "sys/internal/ui/mounts"
+_REPLICATION_POLLS, _POLL_SECONDS = 40, 0.25
 
 
 def explain_login(error: VaultApiError | VaultPermissionError, method: str, mount: str) -> VaultAuthError:
@@ -56,6 +59,8 @@ def find_token_refusal(nodes: Sequence[VaultClient], *, is_new: bool) -> VaultAu
     """
     if not nodes or not all(map(_refuses_token, nodes)):
         return None
+    if is_new and not any(map(_is_known_leader, nodes)) and _accept_token_later(nodes):
+        return None
     urls = ", ".join(node.connection.url for node in nodes)
     observed = "even a request that needs no policy gets HTTP 403. Vault does not report why."
     if is_new:
@@ -75,6 +80,21 @@ def _refuses_token(node: VaultClient) -> bool:
         node.request("GET", _NEEDS_NO_POLICY)
     except VaultError as error:
         return isinstance(error, (VaultAuthError, VaultPermissionError))
+    return False
+
+
+def _is_known_leader(node: VaultClient) -> bool:
+    with suppress(VaultError):
+        return is_leader(node)
+    return False
+
+
+def _accept_token_later(standbys: Sequence[VaultClient]) -> bool:
+    """A standby that serves reads, as OpenBao's does, refuses a new token until the leader has replicated it."""
+    for _poll in range(_REPLICATION_POLLS):
+        time.sleep(_POLL_SECONDS)
+        if not all(map(_refuses_token, standbys)):
+            return True
     return False
 
 
