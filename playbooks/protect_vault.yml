@@ -41,6 +41,7 @@
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
+        __check_limit_needs_nodes: true
         __check_limit_any_host_in: [localhost]
         __check_limit_all_hosts_in: "{{ ['vault', 'vault_site_b', 'vault_restore_test'] | select('in', groups) | list }}"
 

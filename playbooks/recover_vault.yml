@@ -27,6 +27,7 @@
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
+        __check_limit_needs_nodes: true
         __check_limit_any_host_in: [localhost]
 
     - name: Find the active site

@@ -6,10 +6,11 @@
     msg: "{{ __check_limit_inventory_error if __check_limit_lacks_inventory else __check_limit_selection_error }}"
   run_once: true
   vars:
-    # Ansible skips a file that it cannot parse, and continues. If the nodes come from elsewhere, the filter's warning is enough.
+    # Ansible skips a file that it cannot parse, and continues. If the playbook can do without that file, the filter's warning is enough.
     __check_limit_inventory: "{{ ansible_inventory_sources | custodes.security_dr._inventory_problems }}"
     __check_limit_has_nodes: "{{ groups['all'] | length > 0 or vault_recovery_nodes is defined or vault_recovery_kubernetes is defined }}"
-    __check_limit_lacks_inventory: "{{ __check_limit_inventory | length > 0 and not __check_limit_has_nodes }}"
+    __check_limit_needs_hosts: "{{ __check_limit_needs_nodes | default(false) or __check_limit_missing | length > 0 }}"
+    __check_limit_lacks_inventory: "{{ __check_limit_inventory | length > 0 and __check_limit_needs_hosts and not __check_limit_has_nodes }}"
     __check_limit_inventory_error: "Cannot run this playbook: the inventory has no hosts. {{ __check_limit_inventory | join(' ') }} Nothing was done."
     __check_limit_selection_error: >-
       Cannot run this playbook{{ ' with --limit ' ~ ansible_limit if ansible_limit is defined and __check_limit_missing else '' }}{{

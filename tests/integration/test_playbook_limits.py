@@ -93,6 +93,22 @@ def test_inventory_with_a_byte_order_mark_is_named_as_the_cause(tmp_path: Path) 
     assert f"has no hosts. Ansible misreads the inventory {inventory}: line 1 begins with a" in finished.flat_output
 
 
+@pytest.mark.parametrize(
+    ("playbook", "variables", "next_error"),
+    [
+        ("list_vault_snapshots", {}, "Cannot list snapshots: set vault_store"),
+        ("recover_vault", {"vault_recovery_nodes": ["https://127.0.0.1:1"]}, "vault_recovery_snapshot"),
+    ],
+)
+def test_misread_inventory_only_warns_if_the_playbook_can_do_without_it(playbook, variables, next_error, tmp_path):
+    inventory = tmp_path / "hosts.ini"
+    inventory.write_text("[vault]\nvault-1\n", encoding="utf-8-sig")
+    output = Playbook(variables, tmp_path / "run", inventory, str(ROOT / f"playbooks/{playbook}.yml")).run().flat_output
+    assert "Ansible misreads the inventory" in output
+    assert "has no hosts" not in output
+    assert next_error in output
+
+
 def test_snapshots_are_not_reported_as_deployed_without_hosts(tmp_path: Path) -> None:
     code, output = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"), "-e", "vault_snapshot_hosts=typo")
     assert code != 0
