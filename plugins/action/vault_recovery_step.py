@@ -111,8 +111,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _add_common_store(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
         """Return the options with vault_store, which is read only if the recovery needs a store and has none."""
         snapshot = str(options.get("snapshot") or "")
-        needs_snapshot = not options.get("quorum") and not options.get("failover")
-        if options.get("store") or not needs_snapshot or _is_path(snapshot):
+        if options.get("store") or options.get("quorum") or _is_path(snapshot):
             return options
         value = self._templar.evaluate_expression(trust_as_template("vault_store if vault_store is defined else []"))
         stores = [drop_backup_options(store) for store in parse_stores(value, "vault_store", controller_path)]

@@ -108,7 +108,7 @@ def _compare(module: SecurityDrModule) -> Mapping[str, Any]:
     options = module.params
     (before, old), (after, new) = (find_source(options[name], name, options["stores"]) for name in ("old", "new"))
     if not before and not after:
-        raise StoreError("Cannot compare snapshots: set vault_recovery_store or vault_secrets_store (option stores).")
+        raise StoreError("Cannot compare snapshots: set vault_store (option stores).")
     sources = [([*map(open_store, before or after)], old), ([*map(open_store, after or before)], new)]
     if options["depth"] == "objects":
         module.need_hvac()

@@ -19,7 +19,8 @@ from tools.checkout import ROOT
 pytestmark = pytest.mark.slow
 
 
-def test_cronjob_follows_the_objective_and_keeps_what_is_installed(tmp_path: Path) -> None:
+@pytest.mark.parametrize("overridden", [False, True], ids=["vault_store", "vault_snapshot_destinations"])
+def test_cronjob_follows_the_objective_and_keeps_what_is_installed(tmp_path: Path, overridden: bool) -> None:
     old = {"url": "s3://backups/old", "retention": {"max_age_days": 400, "min_count": 7}}
     manifest = tmp_path / "cronjob.yml"
     manifest.write_text(f"snapshot.json: |\n  {json.dumps({'destinations': [old]})}\nactiveDeadlineSeconds: 99999\n")
@@ -30,10 +31,12 @@ def test_cronjob_follows_the_objective_and_keeps_what_is_installed(tmp_path: Pat
         "vault_rpo": "30m",
         "vault_api_addr": "https://vault.example.com:8200",
         "vault_snapshot_only_on_leader": False,
-        "vault_snapshot_destinations": [old["url"], "s3://backups/new"],
+        "vault_store": [old["url"], "s3://backups/new"],
         "vault_snapshot_kubernetes_manifest": str(manifest),
         "vault_snapshot_kubernetes_image": "python",
     }
+    if overridden:
+        variables |= {"vault_snapshot_destinations": variables["vault_store"], "vault_store": "s3://backups/other"}
     play = {"hosts": "localhost", "gather_facts": False, "vars": variables, "tasks": tasks}
     (tmp_path / "play.yml").write_text(json.dumps([play]))
     result = subprocess.run(

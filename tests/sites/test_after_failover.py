@@ -133,3 +133,13 @@ def test_an_encrypted_staged_snapshot_restores_and_its_lost_window_is_repaired(s
     )
     check(review.run())
     assert "invalid accessor" in str(sites.ask(leader, "auth/token/lookup-accessor", accessor).get("errors"))
+
+
+@pytest.mark.vault
+def test_vault_store_replaces_a_missing_staged_snapshot(sites, tmp_path):
+    bring_up_to_date(sites)
+    sites.network.run(
+        B, "systemctl stop custodes-standby.timer custodes-standby.service; rm /var/lib/custodes-standby/*"
+    )
+    fail_over(sites, tmp_path, vault_store=sites.state["store"])
+    assert sites.list_serving() == B

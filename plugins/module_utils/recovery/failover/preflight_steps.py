@@ -172,7 +172,7 @@ def _check_answers(context: Context) -> None:
     if len(settings.shares) < threshold:
         raise RecoveryError(
             f"Cannot unseal the nodes with {len(settings.shares)} distinct key shares: they need {threshold}. Enter "
-            "enough key shares, or set vault_recovery_key_shares."
+            "enough key shares, or set vault_key_shares."
         )
 
 

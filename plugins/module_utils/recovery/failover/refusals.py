@@ -144,7 +144,7 @@ def _check_data(sites: Sites, case: Case, has_other_snapshot: bool) -> Iterator[
             f"{GROUPS[sites.to]}. If the data is not needed, stop the servers there, and move it aside."
         )
     elif isinstance(case, RestoreStaged) and not has_snapshot:
-        yield f"No host of {sites.site} has a staged snapshot. Set vault_recovery_store or vault_recovery_snapshot."
+        yield f"No host of {sites.site} has a staged snapshot. Set vault_store or vault_recovery_snapshot."
 
 
 def _check_cluster_ids(sites: Sites) -> Iterator[str]:

@@ -112,7 +112,7 @@ def count_key_shares(context: Context) -> None:
             f"Cannot recover with {count} distinct key share{'s' * (count != 1)}: the cluster needs at least "
             f"{context.run.key_threshold}. Key shares unseal a Shamir seal, and read the canaries unless "
             "vault_recovery_auth is set. Nothing was changed. Enter enough key shares, or set "
-            "vault_recovery_key_shares."
+            "vault_key_shares."
         )
 
 

@@ -160,7 +160,7 @@ def _unseal(context: Context, candidates: Sequence[_Candidate]) -> list[_Usable]
         raise RecoveryError(
             f"Cannot recover without the seal key: the key shares ({len(shares)} given) unseal no escrow snapshot. "
             f"{listed}. Check each share, and run the playbook again. To pass the shares without a terminal, set "
-            "vault_recovery_key_shares."
+            "vault_key_shares."
         )
     return usable
 

@@ -327,7 +327,7 @@ def _count_key_shares(context: Context) -> None:
         raise RecoveryError(
             f"Cannot recover with {count} distinct key share{'s' * (count != 1)}: the snapshot needs at least "
             f"{run.key_threshold}. Run the playbook again and enter enough key shares, or set "
-            f"vault_recovery_key_shares.{alternative}"
+            f"vault_key_shares.{alternative}"
         )
 
 

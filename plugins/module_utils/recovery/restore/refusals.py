@@ -49,7 +49,7 @@ MESSAGES = {
     Refusal.UNPROVEN_RESTORE: (
         "{url} holds the data of the cluster '{name}'. A previous run sent a snapshot, but this "
         "run cannot confirm that the cluster has its data. If it has, run the playbook again with the same "
-        "snapshot, without check mode, and with a valid login in vault_recovery_auth or vault_recovery_key_shares. "
+        "snapshot, without check mode, and with a valid login in vault_recovery_auth or vault_key_shares. "
         "To replace the data instead, set vault_recovery_confirm to the name of the cluster."
     ),
     Refusal.NO_CLUSTER_ID: (
