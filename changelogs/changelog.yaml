@@ -345,3 +345,353 @@ releases:
           name: vault_ports
           namespace: null
     release_date: '2026-12-29'
+  1.1.0:
+    changes:
+      bugfixes:
+        - A login that ``token_bound_cidrs``, ``secret_id_bound_cidrs`` or the ``cidr_list``
+          of a secret ID refuses is no longer blamed on the age of the credentials
+          or on a policy. The recoveries, the snapshot agent and the assessment report
+          a token that Vault refuses right after the login.
+        - A message names the cause if a store's prefix has a stray blank or quote,
+          if a node's address is invalid, or if Ansible misreads an inventory because
+          of a byte order mark, UTF-16 or an invisible character. A playbook stops
+          if it needs the hosts of such an inventory.
+        - Google Cloud Storage and Azure stores - an upload continues after a partly
+          acknowledged chunk, and HTTP 429 is retried. Versioning or an unlocked retention
+          does not count as protection from deletion.
+        - Playbooks - relative paths in connection options and in ``VAULT_CACERT``
+          are relative to the working directory. A TLS server name can end in a dot.
+        - Prompts - they read all lines of a paste, so that no key share or age key
+          reaches the shell.
+        - S3 stores - two simultaneous writers cannot overwrite each other, if the
+          service supports ``If-None-Match``. An upload survives HTTP 500 at its completion.
+        - Snapshots - a snapshot that was compressed a second time with gzip is restored,
+          instead of being reported as damaged.
+        - Snapshots - the time of a snapshot comes from its manifest or its tar header,
+          never from a modification time. If the time is unknown, ``taken_at`` is
+          ``null``.
+        - The recoveries stop before any change if an address reaches several nodes,
+          as a round-robin load balancer does, or if two addresses reach the same
+          node. To continue anyway, add ``addresses`` to ``vault_recovery_accept_risks``.
+        - Vault modules - lists are complete under OpenBao's ``pagination_limit``,
+          and ``aws_iam`` signs for the STS endpoint of its ``region``. On Vault Enterprise,
+          the CA modules and the checks after a recovery use the active node.
+        - With ``hash_behaviour=merge``, an empty dictionary now turns off the defaults
+          of ``vault_server_telemetry``, ``monitoring_rules_kubernetes_labels``, ``dr_drill_abort_labels``
+          and ``dr_drill_alerting_labels``. Other dictionaries are still merged with
+          the defaults.
+        - dr_drill - the recovery time excludes the cleanup after a killed drill,
+          ``--check`` runs a rehearsal, and the record is signed even if its metrics
+          cannot be computed.
+        - host_detection - do not report programs that the kernel contains, such as
+          ``bpfilter_umh``. Do not take helpers that the kernel starts, such as ``modprobe``,
+          for imitations of kernel threads.
+        - host_detection - it recognizes a program that a package update has replaced,
+          and reports the libraries of a PyInstaller program as one low finding. Held
+          events do not fire ``HostDetectionUndelivered``.
+        - host_detection, watchdog - Markdown, mentions and HTML in an alert stay
+          text in chat services, Opsgenie and Jira Service Management.
+        - monitoring_rules - the first installation on Debian raises no alert about
+          the targets of the package's configuration.
+        - recover_vault - it refuses a malformed login, a missing systemd unit and
+          missing root access before it changes a node.
+        - recover_vault - the cluster ID decides whether nodes belong to one cluster,
+          and a recovered cluster does not keep the name of the temporary one.
+        - recover_vault_quorum - every failed run writes a record, and the summary
+          has no snapshot and no RPO.
+        - review_lost_window - the number of entries does not depend on line ends
+          or overlapping copies, and an overloaded log backend is retried.
+        - vault_cluster_info - ``wait_for=redundant`` counts neither permanent non-voters
+          nor the nodes that autopilot will demote.
+        - vault_server, vault_recovery, dr_drill - the start limit of a systemd unit
+          does not prevent a restart.
+      deprecated_features:
+        - Opsgenie shuts down on 2027-04-05, so each role and module warns about such
+          a receiver. Use the type ``jsm``.
+        - The names of version 0.1.0 for variables, options and drill parts cause
+          a warning, but are never removed. ``docs/reference/upgrading.md`` lists
+          their successors.
+        - disk_space_info - use the fact ``ansible_facts.mounts``. The module keeps
+          working.
+        - drill_told - use the filter ``drill_result``. The earlier name keeps working.
+        - vault_raft_data_aside - use ``vault_raft_data_backup``. The earlier name
+          keeps working.
+      major_changes:
+        - Escrow - an escrow snapshot also opens all later snapshots, so the loss
+          of the KMS key costs no more data than another recovery. The alert ``VaultEscrowOutdated``
+          fires when the cluster needs a new one.
+        - Recovery kit - one directory with the variables, the playbooks and the runbooks
+          recovers the cluster from any machine with the Python packages. ``custodes
+          snapshot --recovery-kit`` and its kits keep working.
+        - Second site - ``deploy_vault`` sets up a standby on the inventory group
+          ``vault_site_b``, and ``fail_over_vault`` and ``fail_back_vault`` move the
+          cluster between the sites. Backups, recoveries and the assessment follow
+          the active site. The alert ``VaultStandbySiteLagging`` and the optional
+          drill part ``failover`` test the standby.
+        - assess_vault - the new playbook shows which of seven disasters a cluster
+          would survive, as a table, a page and JSON. It only reads, and needs no
+          inventory.
+        - protect_vault - the new playbook creates the canary and the logins, schedules
+          snapshots, restores the first one on an isolated node, and writes a recovery
+          kit. With auto-unseal, it also schedules a nightly restore test on a standby
+          node, and makes an escrow snapshot.
+        - prove_vault - the new playbook tests the recovery kit and each key share
+          on isolated nodes. With ``vault_binary``, it shows what an upgrade or another
+          product would break.
+      minor_changes:
+        - Addresses - a final ``/ui`` or ``/v1`` is removed, so the path prefix of
+          a reverse proxy must not end in such a path.
+        - Agent - the roles check that a service can read its certificates, key and
+          token file before they install it.
+        - Backups - ``vault_rpo`` sets the schedule, a default retention, the threshold
+          of ``VaultSnapshotStale`` and the objective of a recovery. It never shortens
+          an installed retention. ``retention`` accepts ``hourly`` and ``keep_before``.
+        - Backups - a run warns if a copy's KMS key belongs to another account than
+          the bucket. ``vault_snapshot_store_info`` checks the bucket's default encryption.
+        - Backups - the number of requests for manifests does not grow with the store,
+          and a run deletes at most 500 snapshots from each store.
+        - Backups - the retention deletes and counts only the snapshots that this
+          collection took from the same cluster. Delete other files yourself.
+        - Backups - they work if the ``api_addr`` of every node is a load balancer,
+          and with a token that has one use.
+        - Documentation - ``custodes_docs_url`` sets the address of the manual in
+          alerts, the dashboard and systemd units. ``monitoring_rules_runbook_url``
+          still takes precedence.
+        - HTTP - requests to Prometheus, Alertmanager, receivers, log backends and
+          step-ca have the user agent ``custodes``, and accept at most 32 KiB of response
+          headers.
+        - Input - key shares can be the output of ``operator init``. An address can
+          end in ``/ui`` or ``/v1``, a canary can be an API path, and a file can have
+          a byte order mark. Time spans accept durations such as ``15m``. See ``docs/reference/input.md``.
+        - Stored files - journals, records, manifests, locks and states have a format
+          version. A file with a newer version is reported, and is never reset or
+          pruned.
+        - Stores - a store can be a URL (``s3://``, ``gs://``, ``az://``) or a path,
+          and a single store needs no list. The playbooks also accept the URL of a
+          snapshot.
+        - Stores - listings, recoveries and restore tests find the snapshots of other
+          tools, also with the extension ``.snapshot`` or ``.gz``, and in folders
+          that are named by a date.
+        - Vault modules - ``cert_auth_public_key`` and ``cert_auth_private_key`` send
+          a client certificate on every connection.
+        - Vault modules - every path, mount and user name is percent-encoded. If you
+          encoded a name yourself or appended a query to it, write the plain name.
+        - Version 0.1.0 - its variables, options, results, playbook file names, records
+          and state files work, and an upgrade replaces its systemd units.
+        - '``vault_store``, ``vault_key_shares``, ``VAULT_ADDR`` and ``VAULT_CACERT``
+          are the defaults of every playbook that needs such a value. The other names
+          keep working, and win.'
+        - alert_receiver_info, alertmanager_delivery_test - they accept ``EMAIL:TOKEN``
+          for Jira Service Management.
+        - alertmanager_config - PagerDuty gets the severity, and Opsgenie and Jira
+          Service Management get the priority. Two Prometheus replicas cause one page,
+          and the alert ``InfoInhibitor`` of kube-prometheus is discarded.
+        - alertmanager_config - labels and annotations are escaped for Slack, Opsgenie
+          and Jira Service Management. For these receivers, redefine a template such
+          as ``slack.default.title`` instead of ``__subject``.
+        - assess_vault - the finding ``vulnerable_version`` reports a server with
+          CVE-2026-105816 or GHSA-j6wc-jpvg-xfxq.
+        - assess_vault - the findings ``pki_issuer_expires`` and ``pki_crl_expires``
+          report these deadlines.
+        - assess_vault - the token needs ``read`` on ``sys/storage/raft/snapshot``,
+          so that the playbook can compare a snapshot with the cluster's keys.
+        - deploy_vault, recover_vault, vault_restore_test - they report a mount whose
+          plugin is missing.
+        - dr_drill - the role reports all invalid settings together. The Vault part
+          ignores ``vault_recovery_nodes``, so a drill can use the variables of a
+          recovery.
+        - fluent_bit - AlmaLinux, CentOS and Amazon Linux use their own package repository.
+          Add its directory to your mirror.
+        - fluent_bit - ``path`` and ``exclude`` take lists, and the ``index`` of an
+          OpenSearch output can contain a date. An option without effect causes a
+          warning.
+        - fluent_bit - the role warns before it replaces a running pipeline, keeps
+          the previous unit, and fails if a drop-in runs another configuration.
+        - host_detection - allow a process or a listener by its ``script`` or its
+          systemd ``unit``. Findings show both values.
+        - host_detection - critical findings are sent even while the log store is
+          ready. To hold them, set ``when`` to ``degraded`` in ``host_detection_delivery``.
+        - monitoring_rules - a new server gets the alert ``HostDetectionBlind``. A
+          server that has it as ``HostDetectionBlindSpots`` keeps that name, and overrides
+          and routes accept both.
+        - monitoring_rules - the role warns if Prometheus lacks the targets or the
+          series that the rules read.
+        - recover_vault - if all nodes are empty inventory hosts, it restores on one
+          node and lets the others join, so that no standby serves old data. Nodes
+          without ``retry_join`` join through the API.
+        - recover_vault - in a versioned S3 bucket, it uses the newest intact version
+          of a deleted or overwritten snapshot, and reports the tampering.
+        - recover_vault - it refuses to choose ``latest`` among the snapshots of several
+          clusters. Give each cluster its own prefix.
+        - recover_vault - it stops and starts empty inventory hosts. Without a systemd
+          unit ``vault`` or ``openbao``, set ``vault_recovery_stop_command`` and ``vault_recovery_start_command``.
+        - recover_vault - leases that are not known to expire cause only a warning.
+          For the other leases, the playbook asks on a terminal.
+        - recover_vault - the journal has format 2, which 1.0.0 cannot read. Finish
+          a recovery before you downgrade. The role's task files, which are not public,
+          have changed.
+        - recover_vault - the same command finishes a recovery after the controller
+          or a node was killed. The playbook starts the nodes that are down, and never
+          deletes their data.
+        - recover_vault - with auto-unseal, the server checks the snapshot with its
+          seal. The playbook forces the restore only if that check is impossible.
+        - recover_vault - without a kit, an inventory and ``vault_store`` are enough.
+          The playbook finds the canary of ``protect_vault`` and the mount of the
+          login in the manifest. It asks for a token if the nodes cannot generate
+          one from key shares.
+        - recover_vault, recover_vault_quorum - the key share holders can take turns
+          at the prompt. The table of steps is in the record instead of on the terminal.
+        - recover_vault_quorum - on OpenBao, the permanent non-voters that it promotes
+          stay voters. The login needs ``update`` on ``sys/storage/raft/promote``
+          for that.
+        - review_lost_window - it reads audit logs from archives, from ``journalctl``,
+          Docker and CRI, and from the exports of log stores, also in UTF-16. It reports
+          the entries that it cannot read.
+        - vault_escrow_snapshot - the ephemeral nodes run in a sandbox if the host
+          has bubblewrap and namespaces.
+        - vault_snapshot - the backup exports until when the issuers of Vault's PKI
+          mounts can serve their roles, and when their CRLs expire. The alerts are
+          ``VaultPkiIssuerExpiring``, ``VaultPkiCrlExpiring`` and ``VaultPkiNotSeen``.
+          Run ``protect_vault`` or the role again to add the reads to the backup's
+          policy.
+      release_summary: 'Four playbooks now cover an existing cluster: assess it, protect
+        it, prove the backup, and recover it from a kit. A second site can take over
+        when
+
+        the first one is lost.
+
+
+        Your playbooks, variables and stored data keep working. ``docs/reference/upgrading.md``
+        lists the changes that need an action.
+
+        '
+      security_fixes:
+        - An escrow snapshot and the recovery key shares of its day open all later
+          snapshots, also after a rekey of the recovery keys. If such shares were
+          ever compromised, replace the root key as ``docs/guides/backups.md`` describes.
+        - fluent_bit - a list, a file name or a directory in ``exclude`` excluded
+          nothing, so those files were shipped. Check your backends for their lines.
+        - fluent_bit - a parsed line can no longer name another host as its sender.
+          Its own key ``hostname`` becomes ``untrusted_hostname``.
+    fragments:
+      - 1.1.0-actions.yml
+      - 1.1.0-features.yml
+      - 1.1.0-fixes.yml
+      - detection-scripts.yml
+      - hosts-with-a-past.yml
+      - one-name.yml
+      - true-causes.yml
+      - vault-pki-deadlines.yml
+    modules:
+      - description: Check that a service of the agent can read its files
+        name: agent_files_info
+        namespace: ''
+      - description: Decide and run the steps of a drill
+        name: drill_step
+        namespace: ''
+      - description: Report the default queue size and local directory of a Fluent
+          Bit installation
+        name: fluent_bit_defaults_info
+        namespace: ''
+      - description: Prompt for a secret that may have several lines
+        name: secret_prompt
+        namespace: ''
+      - description: Find the active one of two sites
+        name: vault_active_site
+        namespace: ''
+      - description: Assess which disasters a cluster would survive
+        name: vault_assessment_info
+        namespace: ''
+      - description: Show an assessment, and write it as a page and as JSON
+        name: vault_assessment_report
+        namespace: ''
+      - description: Run a step of the playbook protect\_vault
+        name: vault_protection
+        namespace: ''
+      - description: Read the settings of a host's Vault server and snapshot agent
+        name: vault_protection_host_info
+        namespace: ''
+      - description: Promote permanent non\-voters of an OpenBao cluster
+        name: vault_raft_promote
+        namespace: ''
+      - description: Recognize the cluster that has the data of a snapshot
+        name: vault_recovery_identity_info
+        namespace: ''
+      - description: Write a directory from which another machine can recover Vault
+        name: vault_recovery_kit
+        namespace: ''
+      - description: Read the variables of a recovery kit
+        name: vault_recovery_kit_info
+        namespace: ''
+      - description: Lock a node for a recovery and report what the plan needs
+        name: vault_recovery_node_inspect
+        namespace: ''
+      - description: Perform an operation of a Vault recovery on a host
+        name: vault_recovery_request
+        namespace: ''
+      - description: Run the next steps of a Vault recovery
+        name: vault_recovery_step
+        namespace: ''
+      - description: Stop, start, fence or inspect a node of a cluster with two sites
+        name: vault_site_node
+        namespace: ''
+      - description: Plan the deployment of the hosts of two sites
+        name: vault_site_plan
+        namespace: ''
+      - description: Perform an operation of a failover on a host
+        name: vault_site_request
+        namespace: ''
+    plugins:
+      filter:
+        - description: Resolve the paths in connection options like the filter controller\_path
+          name: controller_connection
+          namespace: null
+        - description: Make the kubeconfig in the options of a StatefulSet absolute
+          name: controller_kubeconfig
+          namespace: null
+        - description: Read the state of the DR cluster that a drill has saved
+          name: drill_cluster_state
+          namespace: null
+        - description: Return the options of the fault of a drill part
+          name: drill_fault_options
+          namespace: null
+        - description: Replace earlier names of drill parts with today's names
+          name: drill_part_names
+          namespace: null
+        - description: Convert a time span such as 15m to a number
+          name: duration
+          namespace: null
+        - description: Decode a file that has a byte order mark or is in UTF\-16
+          name: file_text
+          namespace: null
+        - description: Read key shares from a list, a line, or the output of operator
+            init
+          name: key_shares
+          namespace: null
+        - description: Remove the path of a web page or an API endpoint from an address
+          name: server_address
+          namespace: null
+        - description: Interpret the site record of a host
+          name: site_state
+          namespace: null
+        - description: Derive the schedule and the retention of snapshots from a recovery
+            point objective
+          name: snapshot_plan
+          namespace: null
+        - description: Find the stores and the name of a snapshot
+          name: snapshot_source
+          namespace: null
+        - description: Convert snapshot stores to a list of dictionaries
+          name: stores
+          namespace: null
+        - description: Return the address of a guide for a systemd unit
+          name: unit_documentation
+          namespace: null
+        - description: Replace the login in the options of a Vault module by a token
+          name: with_token
+          namespace: null
+      lookup:
+        - description: Read a renamed variable by its earlier name
+          name: renamed
+          namespace: null
+    release_date: '2026-12-30'
