@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import cached_property
 from typing import Any
 
@@ -222,6 +222,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             plan = to_plain(prepared["hosts"][self._host])
             return plan
         given = self._read_own(agent_settings.VARIABLES)
+        # If the role has other destinations, this value may refer to secrets that only other playbooks get.
+        with suppress(AnsibleError):
+            given.update(self._read_own(("vault_store",)))
         chosen = agent_settings.drop_defaults(given, self._variables["hostvars"][self._host])
         plan = to_plain(self._get_result("check"))
         return {**plan, "snapshot": agents.keep_protection(Host(self._host, chosen, self._facts))}

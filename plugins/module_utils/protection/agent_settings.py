@@ -165,6 +165,9 @@ def list_defaults(variables: Mapping[str, Any], installed: Deployed) -> Options:
     directory: Options = {"type": "filesystem", "path": f"/var/backups/vault{suffix}"}
     if not plan.config:
         directory["retention"] = {"max_age_days": 30, "min_count": 7}
+    # Before 1.1.0, the role ignored vault_store. Such an agent may lack the credentials for that store.
+    keeps_directory = any(store.get("path") == directory["path"] for store in installed.destinations)
+    common_store = None if keeps_directory else variables.get("vault_store")
     ca_directory = "/etc/openbao" if variables.get("vault_product") == "openbao" else "/etc/vault.d"
     scheduled = ("read_back_every", "first_byte_timeout", "on_calendar", "randomized_delay", "timeout")
     defaults: Options = {
@@ -174,7 +177,7 @@ def list_defaults(variables: Mapping[str, Any], installed: Deployed) -> Options:
         **dict.fromkeys(("only_on_leader", "verify"), True),
         **{name: getattr(plan, name) for name in scheduled},
         "vault": {"url": variables.get("vault_api_addr", ""), "ca_cert": f"{ca_directory}/ca.pem"},
-        "destinations": [directory],
+        "destinations": common_store or [directory],
         "max_key_loss_percent": 50,
         "approle_mount": "approle",
         "bound_cidrs": [],

@@ -33,7 +33,10 @@ def build_job(**variables):
     return agent.build_job("role", "agent-secret", checks_login=True, is_requested=False)
 
 
-@pytest.mark.parametrize("given", [{}, {"vault_rpo": "30m", "vault_snapshot_name": "eu", "vault_product": "openbao"}])
+@pytest.mark.parametrize(
+    "given",
+    [{}, {"vault_store": "s3://b/prod"}, {"vault_rpo": "30m", "vault_snapshot_name": "eu", "vault_product": "openbao"}],
+)
 def test_the_defaults_are_those_of_the_role(given):
     loader, role = DataLoader(), ROOT / "roles/vault_snapshot"
     variables = {
@@ -46,6 +49,19 @@ def test_the_defaults_are_those_of_the_role(given):
     expected.pop("vault_snapshot_name")
     rendered = Templar(loader, {**private, **variables}).template({name: variables[name] for name in expected})
     assert to_plain(rendered) == expected
+
+
+@pytest.mark.parametrize(
+    ("installed", "expected"),
+    [([], "s3"), (["/srv/backups"], "s3"), ([{"type": "filesystem", "path": "/var/backups/vault"}], "filesystem")],
+)
+def test_vault_store_is_the_default_unless_the_agent_uses_the_default_directory(installed, expected):
+    of_role = {**VARIABLES, "vault_store": "s3://b/prod", "vault_snapshot_destinations": "s3://b/prod"}
+    chosen = agent_settings.drop_defaults(of_role, in_inventory=["vault_store"])
+    # Otherwise, it would replace the destination from protect_vault, which has the credentials.
+    assert "vault_snapshot_destinations" not in chosen
+    agent = Agent("a", chosen, {**FACTS, "configs": {"snapshot": {"destinations": installed}}})
+    assert [store["type"] for store in agent.settings.destinations] == [expected]
 
 
 def test_the_defaults_of_the_restore_test_are_those_of_the_role():
