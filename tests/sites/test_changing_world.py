@@ -121,6 +121,8 @@ def test_a_survivor_has_the_newer_copy_and_the_failover_counts_the_loss_and_rest
     sites.network.partition()
     write_keys(sites, "stranded", 20)
     lose_quorum(sites, survivor)
+    # Otherwise, TCP can still deliver the entries that the leader has sent during the partition.
+    sites.network.run(B, "ss --kill state established sport = :8201")
     sites.network.heal()
     recommendations = list_recommendations(sites, tmp_path)
     indexes = {host: sites.ask(host, "sys/leader")["raft_committed_index"] for host in (survivor, *B)}
@@ -131,10 +133,9 @@ def test_a_survivor_has_the_newer_copy_and_the_failover_counts_the_loss_and_rest
     finished = switch(sites, "b", tmp_path / "failover", vault_failover_command=command).run(timeout=TIMEOUT)
 
     assert_switched(finished, "b", planned=False)
-    # An entry that was on its way can still arrive when the partition heals.
-    lost = 20 - len(sites.list_keys(f"{MOUNT}/stranded", "b"))
+    assert not sites.list_keys(f"{MOUNT}/stranded", "b")
     missing = indexes[survivor] - max(indexes[host] for host in B)
-    assert finished.record["failover"]["missing_entries"] == missing >= lost > 0
+    assert finished.record["failover"]["missing_entries"] == missing >= 20
     assert str(missing) in read_loss(finished).split()
     assert recommendations == [{"recover_vault_quorum"}] * 2
     assert [server["voter"] for server in json.loads(seen.read_text())["data"]["config"]["servers"]] == [True] * 3
