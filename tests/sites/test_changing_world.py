@@ -120,10 +120,8 @@ def test_a_survivor_has_the_newer_copy_and_the_failover_counts_the_loss_and_rest
     bring_up_to_date(sites)
     sites.network.partition()
     write_keys(sites, "stranded", 20)
+    # The partition stays. If it heals soon, the stranded entries can still reach site B.
     lose_quorum(sites, survivor)
-    # Otherwise, TCP can still deliver the entries that the leader has sent during the partition.
-    sites.network.run(B, "ss --kill state established sport = :8201")
-    sites.network.heal()
     recommendations = list_recommendations(sites, tmp_path)
     indexes = {host: sites.ask(host, "sys/leader")["raft_committed_index"] for host in (survivor, *B)}
 
