@@ -113,8 +113,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                     login.settle(secret_id, is_installed=result["is_installed"])
             except ProtectionError as error:
                 result.update(failed=True, msg=f"{result.get('msg', '')} {self._hide(str(error))}".strip())
-        objective = self._agent.plan.warnings if "snapshot" in plan else ()
-        for warning in (*objective, *granted.get("notes", ()), *result.pop("notes", ())):
+        of_settings = self._agent.warnings if "snapshot" in plan else ()
+        for warning in (*of_settings, *granted.get("notes", ()), *result.pop("notes", ())):
             Display().warning(warning)
         return {**result, "changed": bool(result.get("changed") or plan.get("lacks_packages"))}
 
@@ -206,6 +206,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         own = {name: self._variables[name] for name in names if name in self._variables}
         return read_set(self._templar.template(own), names)
 
+    def _list_chosen(self, given: Mapping[str, Any]) -> list[str]:
+        """Return the variables that the user has set, even if they equal their default."""
+        names = list(self._variables["hostvars"][self._host])
+        # The value cannot tell the role's default from a play that sets vault_store as destination. The template can.
+        is_default = "__vault_snapshot_local_store" in str(self._variables.get("vault_snapshot_destinations"))
+        return [*names, "vault_snapshot_destinations"] if given.get("vault_store") and not is_default else names
+
     @cached_property
     def _facts(self) -> Facts:
         inspection = to_plain(self._get_result("inspection"))
@@ -225,7 +232,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         # If the role has other destinations, this value may refer to secrets that only other playbooks get.
         with suppress(AnsibleError):
             given.update(self._read_own(("vault_store",)))
-        chosen = agent_settings.drop_defaults(given, self._variables["hostvars"][self._host])
+        chosen = agent_settings.drop_defaults(given, self._list_chosen(given))
         plan = to_plain(self._get_result("check"))
         return {**plan, "snapshot": agents.keep_protection(Host(self._host, chosen, self._facts))}
 

@@ -158,16 +158,24 @@ def _to_text(value: object) -> str:
     return "" if value is None else str(value)
 
 
+def _get_default_directory(variables: Mapping[str, Any]) -> str:
+    name = variables.get(f"{PREFIX}name")
+    return f"/var/backups/vault-{name}" if name else "/var/backups/vault"
+
+
+def _keeps_directory(variables: Mapping[str, Any], installed: Deployed) -> bool:
+    """Before 1.1.0, the role ignored vault_store. Such an agent may lack the credentials for that store."""
+    return any(store.get("path") == _get_default_directory(variables) for store in installed.destinations)
+
+
 def list_defaults(variables: Mapping[str, Any], installed: Deployed) -> Options:
     """Return the values of roles/vault_snapshot/defaults/main.yml. Raises ConfigError."""
     plan = derive_plan(variables.get("vault_rpo"), datetime.now(timezone.utc), deployed=[installed])
     suffix = f"-{name}" if (name := variables.get(f"{PREFIX}name")) else ""
-    directory: Options = {"type": "filesystem", "path": f"/var/backups/vault{suffix}"}
+    directory: Options = {"type": "filesystem", "path": _get_default_directory(variables)}
     if not plan.config:
         directory["retention"] = {"max_age_days": 30, "min_count": 7}
-    # Before 1.1.0, the role ignored vault_store. Such an agent may lack the credentials for that store.
-    keeps_directory = any(store.get("path") == directory["path"] for store in installed.destinations)
-    common_store = None if keeps_directory else variables.get("vault_store")
+    common_store = None if _keeps_directory(variables, installed) else variables.get("vault_store")
     ca_directory = "/etc/openbao" if variables.get("vault_product") == "openbao" else "/etc/vault.d"
     scheduled = ("read_back_every", "first_byte_timeout", "on_calendar", "randomized_delay", "timeout")
     defaults: Options = {
@@ -190,10 +198,13 @@ def list_defaults(variables: Mapping[str, Any], installed: Deployed) -> Options:
     return {PREFIX + name: value for name, value in defaults.items()}
 
 
-def drop_defaults(variables: Mapping[str, Any], in_inventory: Collection[str]) -> Options:
-    """Return those of the role's variables that the user has set. The others may follow the installed agent."""
+def drop_defaults(variables: Mapping[str, Any], chosen: Collection[str]) -> Options:
+    """Return those of the role's variables that the user has set. The others may follow the installed agent.
+
+    A variable that equals its default counts as set only if it is in `chosen`.
+    """
     defaults = list_defaults(variables, Deployed())
-    unset = [name for name, default in defaults.items() if variables.get(name) == default and name not in in_inventory]
+    unset = [name for name, default in defaults.items() if variables.get(name) == default and name not in chosen]
     return {name: value for name, value in variables.items() if name not in unset}
 
 
@@ -232,6 +243,13 @@ class Agent:
         self._delay = "0" if settings.only_on_leader else settings.randomized_delay
         now, rpo = datetime.fromtimestamp(planned_at or time.time(), timezone.utc), variables.get("vault_rpo")
         self.plan: Plan = derive_plan(rpo, now, settings.destinations, deployed, self._delay)
+        self.warnings = list(self.plan.warnings)
+        expects_store = bool(variables.get("vault_store")) and f"{PREFIX}destinations" not in variables
+        if expects_store and _keeps_directory(variables, deployed[0]):
+            self.warnings.append(
+                f"The agent keeps its directory {_get_default_directory(variables)}, and ignores vault_store. "
+                "To change the store, set vault_snapshot_destinations."
+            )
         # A named agent that does not depend on the leader backs up another cluster than the one on this host.
         self.has_sites = is_in_site and (settings.only_on_leader or not settings.name)
 

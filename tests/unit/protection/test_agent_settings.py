@@ -57,11 +57,12 @@ def test_the_defaults_are_those_of_the_role(given):
 )
 def test_vault_store_is_the_default_unless_the_agent_uses_the_default_directory(installed, expected):
     of_role = {**VARIABLES, "vault_store": "s3://b/prod", "vault_snapshot_destinations": "s3://b/prod"}
-    chosen = agent_settings.drop_defaults(of_role, in_inventory=["vault_store"])
+    chosen = agent_settings.drop_defaults(of_role, chosen=["vault_store"])
     # Otherwise, it would replace the destination from protect_vault, which has the credentials.
     assert "vault_snapshot_destinations" not in chosen
     agent = Agent("a", chosen, {**FACTS, "configs": {"snapshot": {"destinations": installed}}})
     assert [store["type"] for store in agent.settings.destinations] == [expected]
+    assert any("ignores vault_store" in warning for warning in agent.warnings) == (expected == "filesystem")
 
 
 def test_the_defaults_of_the_restore_test_are_those_of_the_role():
