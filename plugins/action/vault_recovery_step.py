@@ -94,7 +94,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         settings = Settings(directory="")
         try:
             settings = read_settings(self._add_common_store(args["options"]), task_vars or {})
-            settings = replace(settings, escrow_stores=self._read_escrow_stores())
+            settings = replace(settings, escrow_stores=self._read_optional_stores("vault_escrow_stores"))
             if previous is None:
                 context = opening.start(settings, terminal, self._task.check_mode)
             else:
@@ -113,17 +113,21 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         snapshot = str(options.get("snapshot") or "")
         if options.get("store") or options.get("quorum") or _is_path(snapshot):
             return options
-        value = self._templar.evaluate_expression(trust_as_template("vault_store if vault_store is defined else []"))
-        stores = [drop_backup_options(store) for store in parse_stores(value, "vault_store", controller_path)]
-        return {**options, "store": stores, "snapshot": snapshot or "latest"} if stores else options
+        read = self._read_optional_stores if options.get("failover") else self._read_stores
+        if stores := [drop_backup_options(store) for store in read("vault_store")]:
+            return {**options, "store": stores, "has_default_store": True, "snapshot": snapshot or "latest"}
+        return options
 
-    def _read_escrow_stores(self) -> list[dict[str, Any]]:
-        """Return vault_escrow_stores. Most recoveries do not need it, so a mistake in it must not stop them."""
+    def _read_stores(self, name: str) -> list[dict[str, Any]]:
+        value = self._templar.evaluate_expression(trust_as_template(f"{name} if {name} is defined else []"))
+        return parse_stores(value, name, controller_path)
+
+    def _read_optional_stores(self, name: str) -> list[dict[str, Any]]:
+        """Return stores that most runs do not need, so a mistake in their variable must not stop a run."""
         try:
-            value = self._templar.evaluate_expression(trust_as_template("vault_escrow_stores | default([])"))
-            return [_convert_store(store) for store in parse_stores(value, "vault_escrow_stores", controller_path)]
+            return [_convert_store(store) for store in self._read_stores(name)]
         except (AnsibleError, CustodesError, ValueError) as error:
-            Display().warning(f"This recovery ignores vault_escrow_stores, which is invalid ({type(error).__name__}).")
+            Display().warning(f"This recovery ignores {name}, which is invalid ({type(error).__name__}).")
             return []
 
     def _apply_environment(self) -> None:

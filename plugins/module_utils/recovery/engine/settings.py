@@ -46,6 +46,7 @@ class Settings:
     Attributes:
         hosts: the hosts that may run the nodes.
         production: the hosts of both sites, on which the source cluster may still run.
+        has_default_store: the stores are from vault_store, and not from a variable of the recovery.
         escrow_stores: the variable vault_escrow_stores.
         drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
         quorum: whether to recover the quorum. The other ``quorum_`` options are variables of the role vault_quorum.
@@ -67,6 +68,7 @@ class Settings:
     namespace: str = ""
     store: dict[str, Any] = field(default_factory=dict)
     other_stores: list[dict[str, Any]] = field(default_factory=list)
+    has_default_store: bool = False
     escrow_stores: list[dict[str, Any]] = field(default_factory=list)
     age_identity: str = ""
     snapshot_candidates: int = 3

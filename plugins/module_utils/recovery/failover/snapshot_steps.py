@@ -13,7 +13,7 @@ from typing import Any, cast
 
 from ...backup.description import describe as describe_snapshot
 from ...backup.download import take_snapshot
-from ...base.errors import RecoveryError, SnapshotError
+from ...base.errors import CustodesError, RecoveryError, SnapshotError
 from ...base.files import write_json
 from ...base.paths import remove_file
 from ...node.export import LAST_SNAPSHOT
@@ -67,6 +67,12 @@ def _list_better_stores(context: Context) -> list[dict[str, Any]]:
     return [] if is_recent else settings.stores
 
 
+def _is_store_optional(context: Context) -> bool:
+    """Return whether the staged snapshot will do, because nobody has chosen a store or a snapshot for this run."""
+    settings = context.settings
+    return settings.has_default_store and settings.snapshot == "latest" and bool(_get_staged(context))
+
+
 def _get_age_identity(settings: Settings) -> str:
     """Return the private key for an encrypted staged snapshot, or ""."""
     identities = [settings.age_identity, settings.typed_age_identity]
@@ -78,14 +84,15 @@ def lacks_age_key(context: Context) -> bool:
     """Return whether the snapshot may be encrypted, and no variable has a private key."""
     if _get_age_identity(context.settings):
         return False
-    return bool(_get_staged(context).get("encrypted")) or any(map(needs_age_key, _list_better_stores(context)))
+    required_stores = [] if _is_store_optional(context) else _list_better_stores(context)
+    return bool(_get_staged(context).get("encrypted")) or any(map(needs_age_key, required_stores))
 
 
 def choose(context: Context) -> None:
     """Begin the restore that this failover contains: choose its snapshot, and say what it need not do."""
-    settings = _point_to_snapshot(context)
+    settings = _point_to_snapshot(context, _list_better_stores(context))
     try:
-        restore_preflight.choose(replace(context, settings=settings))
+        _choose_or_use_staged(context, settings)
     except SnapshotError as error:
         raise SnapshotError(
             f"{error} To use another snapshot, set vault_recovery_snapshot to its name or path."
@@ -99,7 +106,17 @@ def choose(context: Context) -> None:
     restore.shows_plan = not get_plan(context).case.is_planned
 
 
-def _point_to_snapshot(context: Context) -> Settings:
+def _choose_or_use_staged(context: Context, settings: Settings) -> None:
+    try:
+        restore_preflight.choose(replace(context, settings=settings))
+    except CustodesError as error:
+        if not settings.other_stores or not _is_store_optional(context):
+            raise
+        context.warn(f"The failover uses the staged snapshot, although vault_store may have a newer one. {error}")
+        restore_preflight.choose(replace(context, settings=_point_to_snapshot(context, [])))
+
+
+def _point_to_snapshot(context: Context, stores: list[dict[str, Any]]) -> Settings:
     """Return settings with which a restore chooses the right snapshot. A handover first takes a trial snapshot."""
     settings = context.settings
     case = get_plan(context).case
@@ -109,7 +126,6 @@ def _point_to_snapshot(context: Context) -> Settings:
         return replace(settings, snapshot=str(path), store={}, other_stores=[])
     if settings.snapshot != "latest":
         return settings
-    stores = _list_better_stores(context)
     staged_copy = {"type": "filesystem", "path": str(directory)}
     if _get_staged(context).get("encrypted"):
         staged_copy["age_identity"] = _get_age_identity(settings)

@@ -1,0 +1,55 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the choice between a staged snapshot that is too old, and a store. Both sites are simulated."""
+
+from pathlib import Path
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover import progress, snapshot_steps
+from unit.backup.test_description import write_snapshot
+from unit.recovery.two_sites import A, TwoSites
+
+ENCRYPTED = {"type": "filesystem", "path": "/backups", "age_recipients": ["age1recipient"]}
+INVALID = [{"type": "s3", "bucket": ""}, {"type": "filesystem", "path": "/backups", "typo": 1}]
+
+
+@pytest.fixture
+def sites(vault, tmp_path, start):
+    return TwoSites(vault, tmp_path, "Vault").kill(A)
+
+
+def choose(sites, **options):
+    """Return the staged snapshot and the chosen one."""
+    sites.run("fence", lost=A, **options)
+    (directory := Path(progress.get_snapshot_directory(sites.context))).mkdir(exist_ok=True)
+    staged = write_snapshot(directory, 1)
+    snapshot_steps.choose(sites.context)
+    return staged.name, sites.context.state["chosen"]["name"]
+
+
+def test_a_newer_snapshot_in_vault_store_wins(sites, tmp_path):
+    (store := tmp_path / "store").mkdir()
+    newer = write_snapshot(store, 2)
+    _staged, chosen = choose(sites, store={"type": "filesystem", "path": str(store)}, has_default_store=True)
+    assert chosen == newer.name
+
+
+@pytest.mark.parametrize("store", INVALID)
+def test_an_unusable_vault_store_only_warns(sites, store):
+    staged, chosen = choose(sites, store=store, has_default_store=True)
+    assert chosen == staged
+    assert "although vault_store may have a newer one" in sites.output
+
+
+@pytest.mark.parametrize("store", INVALID)
+def test_an_unusable_store_of_the_recovery_stops_it(sites, store):
+    with pytest.raises(CustodesError):
+        choose(sites, store=store)
+
+
+@pytest.mark.parametrize("is_default", [True, False])
+def test_only_a_store_of_the_recovery_requires_its_key(sites, is_default):
+    sites.run("fence", lost=A, store=ENCRYPTED, has_default_store=is_default)
+    assert progress.get_progress(sites.context).needs_age_key is not is_default
