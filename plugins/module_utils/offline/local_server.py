@@ -96,6 +96,7 @@ class LocalServer:
 
 def _run(command: Sequence[str]) -> tuple[int, str]:
     try:
+        # pylint: disable-next=ansible-bad-function
         finished = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     except OSError:
         return 127, ""
