@@ -6,7 +6,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import Path
 
+import ansible
 import pytest
 from lab import Lab
 from lab.binaries import conda_python
@@ -18,7 +20,7 @@ from month.test_ordinary_work import Host
 PYTHON = "/opt/python/bin/python3.9"
 IMPORT_ALL = """
 import importlib, pathlib, sys
-sys.path[:0] = ["/srv", "/srv/lab-python"]
+sys.path[:0] = ["/srv"]
 for file in pathlib.Path("/srv/ansible_collections/custodes/security_dr/plugins/modules").glob("*.py"):
     print(importlib.import_module(".".join(file.with_suffix("").parts[2:])).__name__)
 """
@@ -28,6 +30,7 @@ for file in pathlib.Path("/srv/ansible_collections/custodes/security_dr/plugins/
 def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
     mounts = {
         conda_python("3.9"): "/opt/python",
+        Path(ansible.__file__).parent: "/srv/ansible",
         ROOT / "plugins": "/srv/ansible_collections/custodes/security_dr/plugins",
     }
     with Hosts(tmp_path_factory.mktemp("hosts"), ["host"], mounts) as running:
