@@ -37,6 +37,8 @@ REPEATED = ("vault-2.0", "openbao-2.7")
 def run_pytest(files: list[Path], environment: dict[str, str], dist: str = "loadfile") -> tuple[bool, str]:
     """Run pytest and show its output. Return whether it passed, and its counts and measurements."""
     options = ["--verbose", "--tb=short", "-rfEsP", "--show-capture=stdout", "--numprocesses=3", f"--dist={dist}"]
+    # Otherwise, xdist starts the file with the fewest tests last, and that one takes longest.
+    options.append("--no-loadscope-reorder")
     environment = {**os.environ, "LC_ALL": "C.UTF-8", **environment}
     command = [sys.executable, "-m", "pytest", *options, *map(str, files)]
     results: list[str] = []
