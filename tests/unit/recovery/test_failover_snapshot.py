@@ -49,7 +49,22 @@ def test_an_unusable_store_of_the_recovery_stops_it(sites, store):
         choose(sites, store=store)
 
 
-@pytest.mark.parametrize("is_default", [True, False])
-def test_only_a_store_of_the_recovery_requires_its_key(sites, is_default):
-    sites.run("fence", lost=A, store=ENCRYPTED, has_default_store=is_default)
-    assert progress.get_progress(sites.context).needs_age_key is not is_default
+@pytest.mark.parametrize(
+    ("is_default", "confirm", "asks"), [(False, "site-b", True), (True, "", True), (True, "site-b", False)]
+)
+def test_only_an_unattended_run_does_without_the_key_of_vault_store(sites, is_default, confirm, asks):
+    sites.run(
+        "fence" if confirm else "ask_confirmation",
+        lost=A,
+        store=ENCRYPTED,
+        has_default_store=is_default,
+        confirm=confirm,
+    )
+    assert progress.get_progress(sites.context).needs_age_key is asks
+    assert ("WARNING: vault_store is encrypted" in sites.output) is not asks
+
+
+@pytest.mark.parametrize(("rpo", "is_too_old"), [(60, True), (1e12, False)])
+def test_the_plan_announces_a_snapshot_from_the_store(sites, rpo, is_too_old):
+    sites.run("fence", lost=A, store={"type": "filesystem", "path": "/backups"}, rpo=rpo)
+    assert ("If the store has a newer one, the failover restores that" in sites.output) is is_too_old

@@ -88,7 +88,8 @@ class TwoSites:
             on_line(line)
 
         hosts = [Host(name, url, site=name[0]) for name, url in URLS.items()]
-        failover = {"to": to, "lost": lost, "confirm": f"site-{to}", "directory": str(self.directory)}
+        confirm = options.pop("confirm", f"site-{to}")
+        failover = {"to": to, "lost": lost, "confirm": confirm, "directory": str(self.directory)}
         settings = Settings("", **{"auth": {"token": "hvs.t"}, "wait_timeout": 0.3, **options})
         settings, terminal = settings.for_failover(hosts, failover), Terminal(say, say)
         context = opening.start(settings, terminal, check)

@@ -28,7 +28,7 @@ from .plan_summary import describe
 from .progress import get_facts, get_node_ids, get_plan, get_progress, list_others, list_target
 from .site_requests import on_host
 from .sites import Sites
-from .snapshot_steps import get_staged_age, lacks_age_key
+from .snapshot_steps import asks_for_age_key, describe_choice, get_staged_age
 
 
 def request_inspection(context: Context) -> list[Operation]:
@@ -93,8 +93,9 @@ def plan(context: Context) -> None:
     context.run.action = "failover"
     context.run.seal_type = found.seal_type
     context.run.key_threshold = found.key_threshold if _unseals_nodes(sites, found) else 0
-    progress.needs_age_key = lacks_age_key(context)
+    progress.needs_age_key = asks_for_age_key(context)
     lines = describe(found, settings.failover_to, duration(get_staged_age(context)))
+    lines += describe_choice(context)
     for member in sites.target:
         seal = member.report["seal"]
         lines.append(f"Seal key on {member.name}: {seal['result']}. {seal['detail']}")

@@ -23,7 +23,7 @@ class FailoverRun(Stored):
     Attributes:
         reports: the answers to the action ``inspect``, by host. The report of an unreachable host has ``error``.
         is_in_order: the target is the active site, and nothing needs a repair.
-        needs_age_key: the snapshot is encrypted, and no variable has its private key.
+        needs_age_key: the snapshot may be encrypted, and the run asks for its private key.
         leader: the host that led when a step last looked.
         record: the shared fields of the hosts' record, as the next operation writes them.
         to_promote: the host that this run restarts as the leader, or "" if an earlier run has done that.

@@ -80,12 +80,25 @@ def _get_age_identity(settings: Settings) -> str:
     return next(filter(None, identities), "")
 
 
-def lacks_age_key(context: Context) -> bool:
-    """Return whether the snapshot may be encrypted, and no variable has a private key."""
+def asks_for_age_key(context: Context) -> bool:
+    """Return whether to prompt for a private key. A run that is confirmed in advance waits only for a needed one."""
     if _get_age_identity(context.settings):
         return False
-    required_stores = [] if _is_store_optional(context) else _list_better_stores(context)
-    return bool(_get_staged(context).get("encrypted")) or any(map(needs_age_key, required_stores))
+    if _get_staged(context).get("encrypted"):
+        return True
+    can_do_without = _is_store_optional(context) and bool(context.settings.failover_confirm)
+    return any(map(needs_age_key, _list_better_stores(context))) and not can_do_without
+
+
+def describe_choice(context: Context) -> list[str]:
+    """Return a line for the plan if a store may have a better snapshot than the staged one that the plan names."""
+    stores = _list_better_stores(context)
+    if not stores or not _get_staged(context) or context.settings.snapshot != "latest":
+        return []
+    too_old = "The staged snapshot is older than the RPO objective."
+    if any(map(needs_age_key, stores)) and not asks_for_age_key(context):
+        return [f"WARNING: vault_store is encrypted. {too_old} For a newer one, set vault_recovery_age_identity."]
+    return [f"{too_old} If the store has a newer one, the failover restores that."]
 
 
 def choose(context: Context) -> None:
