@@ -58,12 +58,6 @@ releases:
     fragments:
       - 1.0.0.yml
     modules:
-      - description: Install the agent, :literal:`custodes`\ , as one executable file
-        name: agent_install
-        namespace: ''
-      - description: Run a :literal:`custodes` agent command from a systemd timer
-        name: agent_service
-        namespace: ''
       - description: Check whether an alert arrived at PagerDuty, Opsgenie, Jira Service
           Management or a webhook
         name: alert_receiver_info
@@ -73,12 +67,6 @@ releases:
         namespace: ''
       - description: List the firing alerts in Alertmanager
         name: alertmanager_alert_info
-        namespace: ''
-      - description: Configure the receivers and routes of a running Alertmanager
-        name: alertmanager_config
-        namespace: ''
-      - description: Test the delivery to every receiver of a running Alertmanager
-        name: alertmanager_delivery_test
         namespace: ''
       - description: Check whether a certificate authority issues certificates, and
           from which root
@@ -95,75 +83,14 @@ releases:
       - description: Renew cert\-manager Certificates that do not verify with a root
         name: cert_manager_certificate
         namespace: ''
-      - description: Pack the configuration, certificates and plugins of a host
-        name: configuration_archive
-        namespace: ''
-      - description: Encrypt and store the configuration of all hosts
-        name: configuration_snapshot
-        namespace: ''
-      - description: Fetch, decrypt and verify the configuration of all hosts
-        name: configuration_snapshot_fetch
-        namespace: ''
-      - description: Stop a service for a drill, and start it again automatically
-        name: drill_fault
-        namespace: ''
-      - description: Record the start, the results and the verdict of one part of
-          a drill
-        name: drill_part
-        namespace: ''
-      - description: Keep tamper\-evident records of disaster recovery drills
-        name: drill_record
-        namespace: ''
       - description: Write a report covering all disaster recovery drills
         name: drill_report
-        namespace: ''
-      - description: Sign a drill record, or verify the signatures of all records
-        name: drill_signature
-        namespace: ''
-      - description: Configure Fluent Bit to ship every log line to two backends
-        name: fluent_bit_config
         namespace: ''
       - description: Report the result of a job to a heartbeat URL
         name: heartbeat_ping
         namespace: ''
-      - description: Run a shell command without showing it in Ansible's output
-        name: hidden_command
-        namespace: ''
       - description: Scan a host for signs of an intruder
         name: host_detection_info
-        namespace: ''
-      - description: Summarize one batch of a host detection rollout
-        name: host_detection_summary
-        namespace: ''
-      - description: Send an HTTP request and return only the status code
-        name: http_request
-        namespace: ''
-      - description: Fail unless the hosts in a play run tasks in lockstep
-        name: linear_strategy
-        namespace: ''
-      - description: Set up an index for logs in Elasticsearch or OpenSearch
-        name: log_index
-        namespace: ''
-      - description: Log a line with a unique ID
-        name: log_marker
-        namespace: ''
-      - description: Check whether a marker line reached a log backend
-        name: log_marker_info
-        namespace: ''
-      - description: Reload Prometheus if needed, and verify that it has loaded the
-          rule files
-        name: prometheus_reload
-        namespace: ''
-      - description: Create a directory without following a link that another user
-          controls
-        name: safe_directory
-        namespace: ''
-      - description: Write or remove a file without following a link that another
-          user controls
-        name: safe_file
-        namespace: ''
-      - description: Read files without following a link that another user controls
-        name: safe_file_info
         namespace: ''
       - description: Verify TLS endpoints and certificate files
         name: tls_endpoint_info
@@ -172,19 +99,9 @@ releases:
           them
         name: trust_store
         namespace: ''
-      - description: Publish root certificates to ConfigMaps in Kubernetes
-        name: trust_store_configmap
-        namespace: ''
-      - description: Enable the Vault file audit device
-        name: vault_audit_file
-        namespace: ''
       - description: Read the state of all nodes of a Vault cluster, and wait for
           a state
         name: vault_cluster_info
-        namespace: ''
-      - description: Create a Vault snapshot that recovery key shares can unseal without
-          a KMS
-        name: vault_escrow_snapshot
         namespace: ''
       - description: Generate a Vault root token from key shares
         name: vault_generate_root
@@ -192,45 +109,11 @@ releases:
       - description: Read health, leader, seal and Raft state of a Vault node
         name: vault_health_info
         namespace: ''
-      - description: Withdraw the access that a recovery has made valid again
-        name: vault_lost_window_repair
-        namespace: ''
-      - description: List the changes that a recovery has lost, from the audit log
-        name: vault_lost_window_review
-        namespace: ''
       - description: Initialize a Vault cluster once
         name: vault_operator_init
         namespace: ''
-      - description: Query the cluster ID of Vault nodes, from a host without hvac
-        name: vault_origin_info
-        namespace: ''
-      - description: Find and inspect the pods of a Vault cluster
-        name: vault_pods_info
-        namespace: ''
-      - description: Lock the pods of a Vault cluster for a recovery
-        name: vault_pods_lock
-        namespace: ''
-      - description: Create a new Raft cluster from the surviving pods
-        name: vault_pods_peers_json
-        namespace: ''
       - description: Restart the pods of a Vault cluster one at a time
         name: vault_pods_restart
-        namespace: ''
-      - description: Check that a Vault cluster has lost its quorum, and plan the
-          recovery
-        name: vault_quorum_preflight
-        namespace: ''
-      - description: Delete Vault's Raft data on a host
-        name: vault_raft_data_absent
-        namespace: ''
-      - description: Copy or move Vault's Raft data to a backup directory
-        name: vault_raft_data_backup
-        namespace: ''
-      - description: Read the Raft peers from the data directory of a Vault node
-        name: vault_raft_peers_info
-        namespace: ''
-      - description: Write the new Raft peers of a stopped Vault node to peers.json
-        name: vault_raft_peers_json
         namespace: ''
       - description: Replace all data of a Vault cluster with a Raft snapshot
         name: vault_raft_restore
@@ -244,68 +127,17 @@ releases:
       - description: Verify a Raft snapshot file and read its contents
         name: vault_raft_snapshot_info
         namespace: ''
-      - description: Lock a Vault node for one recovery and read its free space
-        name: vault_recovery_lock
-        namespace: ''
-      - description: Create a new credential from key shares
-        name: vault_recovery_login
-        namespace: ''
-      - description: Prove that a restore replaced the data of a cluster
-        name: vault_recovery_marker
-        namespace: ''
-      - description: Check that a node meets the requirements of a snapshot
-        name: vault_recovery_node_check
-        namespace: ''
-      - description: Find the parts of a recovered cluster that do not work
-        name: vault_recovery_postcheck
-        namespace: ''
-      - description: Plan the recovery of a Vault cluster from a snapshot
-        name: vault_recovery_preflight
-        namespace: ''
-      - description: Write the journal and the record of a Vault recovery
-        name: vault_recovery_record
-        namespace: ''
-      - description: Find the risks of restoring a snapshot on these nodes
-        name: vault_recovery_risk_info
-        namespace: ''
       - description: Verify that secrets can be read from Vault
         name: vault_secret_info
         namespace: ''
-      - description: Compare the secrets, policies and roles in a snapshot with the
-          live cluster
-        name: vault_secrets_compare
-        namespace: ''
-      - description: Restore single secrets, policies and roles from a snapshot to
-          the live cluster
-        name: vault_secrets_restore
-        namespace: ''
-      - description: Validate and write the configuration of a Vault server
-        name: vault_server_config
-        namespace: ''
-      - description: Search a Vault server's log for the reason it does not serve
-          requests
-        name: vault_server_log_info
-        namespace: ''
-      - description: Set up least\-privilege Vault access for snapshots
-        name: vault_snapshot_access
-        namespace: ''
       - description: Store a verified Raft snapshot of Vault in one or more stores
         name: vault_snapshot_backup
-        namespace: ''
-      - description: List what has changed between two Vault snapshots
-        name: vault_snapshot_diff_info
         namespace: ''
       - description: Download the newest valid snapshot from one or more stores
         name: vault_snapshot_fetch
         namespace: ''
       - description: List the snapshots in one or more stores
         name: vault_snapshot_store_info
-        namespace: ''
-      - description: Make the leader of a Vault cluster step down before a restart
-        name: vault_step_down
-        namespace: ''
-      - description: Revoke a Vault token
-        name: vault_token_revoke
         namespace: ''
       - description: Unseal a Vault node with key shares
         name: vault_unseal
@@ -348,14 +180,9 @@ releases:
   1.1.0:
     changes:
       bugfixes:
-        - A login that ``token_bound_cidrs``, ``secret_id_bound_cidrs`` or the ``cidr_list``
-          of a secret ID refuses is no longer blamed on the age of the credentials
-          or on a policy. The recoveries, the snapshot agent and the assessment report
-          a token that Vault refuses right after the login.
-        - A message names the cause if a store's prefix has a stray blank or quote,
-          if a node's address is invalid, or if Ansible misreads an inventory because
-          of a byte order mark, UTF-16 or an invisible character. A playbook stops
-          if it needs the hosts of such an inventory.
+        - Messages name the cause if Vault refuses a login because of its source address.
+        - Messages name a stray character in a store's prefix or a node's address. A playbook
+          stops if Ansible has misread its inventory because of the file's encoding.
         - Google Cloud Storage and Azure stores - an upload continues after a partly
           acknowledged chunk, and HTTP 429 is retried. Versioning or an unlocked retention
           does not count as protection from deletion.
@@ -365,27 +192,23 @@ releases:
           reaches the shell.
         - S3 stores - two simultaneous writers cannot overwrite each other, if the
           service supports ``If-None-Match``. An upload survives HTTP 500 at its completion.
-        - Snapshots - a snapshot that was compressed a second time with gzip is restored,
-          instead of being reported as damaged.
+        - Snapshots - one that was compressed a second time with gzip is restored.
         - Snapshots - the time of a snapshot comes from its manifest or its tar header,
           never from a modification time. If the time is unknown, ``taken_at`` is
           ``null``.
-        - The recoveries stop before any change if an address reaches several nodes,
-          as a round-robin load balancer does, or if two addresses reach the same
-          node. To continue anyway, add ``addresses`` to ``vault_recovery_accept_risks``.
+        - The recoveries stop before any change if an address reaches several nodes, or
+          if two addresses reach the same node.
         - Vault modules - lists are complete under OpenBao's ``pagination_limit``,
           and ``aws_iam`` signs for the STS endpoint of its ``region``. On Vault Enterprise,
           the CA modules and the checks after a recovery use the active node.
-        - With ``hash_behaviour=merge``, an empty dictionary now turns off the defaults
-          of ``vault_server_telemetry``, ``monitoring_rules_kubernetes_labels``, ``dr_drill_abort_labels``
-          and ``dr_drill_alerting_labels``. Other dictionaries are still merged with
-          the defaults.
+        - With ``hash_behaviour=merge``, an empty dictionary turns off the defaults of
+          ``vault_server_telemetry``, ``monitoring_rules_kubernetes_labels``, ``dr_drill_abort_labels``
+          and ``dr_drill_alerting_labels``.
         - dr_drill - the recovery time excludes the cleanup after a killed drill,
           ``--check`` runs a rehearsal, and the record is signed even if its metrics
           cannot be computed.
-        - host_detection - do not report programs that the kernel contains, such as
-          ``bpfilter_umh``. Do not take helpers that the kernel starts, such as ``modprobe``,
-          for imitations of kernel threads.
+        - host_detection - it does not report programs that the kernel contains or starts,
+          such as ``bpfilter_umh`` and ``modprobe``.
         - host_detection - it recognizes a program that a package update has replaced,
           and reports the libraries of a PyInstaller program as one low finding. Held
           events do not fire ``HostDetectionUndelivered``.
@@ -428,9 +251,9 @@ releases:
           cluster between the sites. Backups, recoveries and the assessment follow
           the active site. The alert ``VaultStandbySiteLagging`` and the optional
           drill part ``failover`` test the standby.
-        - assess_vault - the new playbook shows which of seven disasters a cluster
-          would survive, as a table, a page and JSON. It only reads, and needs no
-          inventory.
+        - assess_vault - the new playbook shows which of seven disasters a cluster would
+          survive, and reports vulnerable versions and PKI deadlines. It only reads, and
+          needs no inventory.
         - protect_vault - the new playbook creates the canary and the logins, schedules
           snapshots, restores the first one on an isolated node, and writes a recovery
           kit. With auto-unseal, it also schedules a nightly restore test on a standby
@@ -439,8 +262,6 @@ releases:
           on isolated nodes. With ``vault_binary``, it shows what an upgrade or another
           product would break.
       minor_changes:
-        - Addresses - a final ``/ui`` or ``/v1`` is removed, so the path prefix of
-          a reverse proxy must not end in such a path.
         - Agent - the roles check that a service can read its certificates, key and
           token file before they install it.
         - Backups - ``vault_rpo`` sets the schedule, a default retention, the threshold
@@ -450,13 +271,12 @@ releases:
           the bucket. ``vault_snapshot_store_info`` checks the bucket's default encryption.
         - Backups - the number of requests for manifests does not grow with the store,
           and a run deletes at most 500 snapshots from each store.
-        - Backups - the retention deletes and counts only the snapshots that this
-          collection took from the same cluster. Delete other files yourself.
+        - Backups - the retention deletes and counts only the snapshots that this collection
+          took from the same cluster.
         - Backups - they work if the ``api_addr`` of every node is a load balancer,
           and with a token that has one use.
-        - Documentation - ``custodes_docs_url`` sets the address of the manual in
-          alerts, the dashboard and systemd units. ``monitoring_rules_runbook_url``
-          still takes precedence.
+        - Documentation - ``custodes_docs_url`` sets the address of the manual in alerts,
+          the dashboard and systemd units.
         - HTTP - requests to Prometheus, Alertmanager, receivers, log backends and
           step-ca have the user agent ``custodes``, and accept at most 32 KiB of response
           headers.
@@ -474,8 +294,7 @@ releases:
           that are named by a date.
         - Vault modules - ``cert_auth_public_key`` and ``cert_auth_private_key`` send
           a client certificate on every connection.
-        - Vault modules - every path, mount and user name is percent-encoded. If you
-          encoded a name yourself or appended a query to it, write the plain name.
+        - Vault modules - every path, mount and user name is percent-encoded.
         - Version 0.1.0 - its variables, options, results, playbook file names, records
           and state files work, and an upgrade replaces its systemd units.
         - '``vault_store``, ``vault_key_shares``, ``VAULT_ADDR`` and ``VAULT_CACERT``
@@ -487,21 +306,13 @@ releases:
           Service Management get the priority. Two Prometheus replicas cause one page,
           and the alert ``InfoInhibitor`` of kube-prometheus is discarded.
         - alertmanager_config - labels and annotations are escaped for Slack, Opsgenie
-          and Jira Service Management. For these receivers, redefine a template such
-          as ``slack.default.title`` instead of ``__subject``.
-        - assess_vault - the finding ``vulnerable_version`` reports a server with
-          CVE-2026-105816 or GHSA-j6wc-jpvg-xfxq.
-        - assess_vault - the findings ``pki_issuer_expires`` and ``pki_crl_expires``
-          report these deadlines.
-        - assess_vault - the token needs ``read`` on ``sys/storage/raft/snapshot``,
-          so that the playbook can compare a snapshot with the cluster's keys.
+          and Jira Service Management.
         - deploy_vault, recover_vault, vault_restore_test - they report a mount whose
           plugin is missing.
         - dr_drill - the role reports all invalid settings together. The Vault part
           ignores ``vault_recovery_nodes``, so a drill can use the variables of a
           recovery.
         - fluent_bit - AlmaLinux, CentOS and Amazon Linux use their own package repository.
-          Add its directory to your mirror.
         - fluent_bit - ``path`` and ``exclude`` take lists, and the ``index`` of an
           OpenSearch output can contain a date. An option without effect causes a
           warning.
@@ -509,51 +320,37 @@ releases:
           the previous unit, and fails if a drop-in runs another configuration.
         - host_detection - allow a process or a listener by its ``script`` or its
           systemd ``unit``. Findings show both values.
-        - host_detection - critical findings are sent even while the log store is
-          ready. To hold them, set ``when`` to ``degraded`` in ``host_detection_delivery``.
-        - monitoring_rules - a new server gets the alert ``HostDetectionBlind``. A
-          server that has it as ``HostDetectionBlindSpots`` keeps that name, and overrides
-          and routes accept both.
+        - host_detection - critical findings are sent even while the log store is ready.
+        - monitoring_rules - on a new server, ``HostDetectionBlindSpots`` is named ``HostDetectionBlind``.
+          Overrides and routes accept both names.
         - monitoring_rules - the role warns if Prometheus lacks the targets or the
           series that the rules read.
-        - recover_vault - if all nodes are empty inventory hosts, it restores on one
-          node and lets the others join, so that no standby serves old data. Nodes
-          without ``retry_join`` join through the API.
+        - recover_vault - if all nodes are empty inventory hosts, it stops all but one,
+          restores there, and lets the others join, so that no standby serves old data.
         - recover_vault - in a versioned S3 bucket, it uses the newest intact version
           of a deleted or overwritten snapshot, and reports the tampering.
         - recover_vault - it refuses to choose ``latest`` among the snapshots of several
-          clusters. Give each cluster its own prefix.
-        - recover_vault - it stops and starts empty inventory hosts. Without a systemd
-          unit ``vault`` or ``openbao``, set ``vault_recovery_stop_command`` and ``vault_recovery_start_command``.
+          clusters.
         - recover_vault - leases that are not known to expire cause only a warning.
           For the other leases, the playbook asks on a terminal.
-        - recover_vault - the journal has format 2, which 1.0.0 cannot read. Finish
-          a recovery before you downgrade. The role's task files, which are not public,
-          have changed.
-        - recover_vault - the same command finishes a recovery after the controller
-          or a node was killed. The playbook starts the nodes that are down, and never
-          deletes their data.
+        - recover_vault - the journal has format 2, which 1.0.0 cannot read.
+        - recover_vault - the same command finishes a recovery after the controller or
+          a node was killed.
         - recover_vault - with auto-unseal, the server checks the snapshot with its
           seal. The playbook forces the restore only if that check is impossible.
         - recover_vault - without a kit, an inventory and ``vault_store`` are enough.
-          The playbook finds the canary of ``protect_vault`` and the mount of the
-          login in the manifest. It asks for a token if the nodes cannot generate
-          one from key shares.
         - recover_vault, recover_vault_quorum - the key share holders can take turns
           at the prompt. The table of steps is in the record instead of on the terminal.
         - recover_vault_quorum - on OpenBao, the permanent non-voters that it promotes
-          stay voters. The login needs ``update`` on ``sys/storage/raft/promote``
-          for that.
+          stay voters.
         - review_lost_window - it reads audit logs from archives, from ``journalctl``,
           Docker and CRI, and from the exports of log stores, also in UTF-16. It reports
           the entries that it cannot read.
         - vault_escrow_snapshot - the ephemeral nodes run in a sandbox if the host
           has bubblewrap and namespaces.
-        - vault_snapshot - the backup exports until when the issuers of Vault's PKI
-          mounts can serve their roles, and when their CRLs expire. The alerts are
-          ``VaultPkiIssuerExpiring``, ``VaultPkiCrlExpiring`` and ``VaultPkiNotSeen``.
-          Run ``protect_vault`` or the role again to add the reads to the backup's
-          policy.
+        - vault_snapshot - the backup exports the deadlines of Vault's PKI issuers and
+          CRLs, for the alerts ``VaultPkiIssuerExpiring``, ``VaultPkiCrlExpiring`` and
+          ``VaultPkiNotSeen``.
       release_summary: 'Four playbooks now cover an existing cluster: assess it, protect
         it, prove the backup, and recover it from a kit. A second site can take over
         when
@@ -583,63 +380,8 @@ releases:
       - true-causes.yml
       - vault-pki-deadlines.yml
     modules:
-      - description: Check that a service of the agent can read its files
-        name: agent_files_info
-        namespace: ''
-      - description: Decide and run the steps of a drill
-        name: drill_step
-        namespace: ''
-      - description: Report the default queue size and local directory of a Fluent
-          Bit installation
-        name: fluent_bit_defaults_info
-        namespace: ''
-      - description: Prompt for a secret that may have several lines
-        name: secret_prompt
-        namespace: ''
-      - description: Find the active one of two sites
-        name: vault_active_site
-        namespace: ''
       - description: Assess which disasters a cluster would survive
         name: vault_assessment_info
-        namespace: ''
-      - description: Show an assessment, and write it as a page and as JSON
-        name: vault_assessment_report
-        namespace: ''
-      - description: Run a step of the playbook protect\_vault
-        name: vault_protection
-        namespace: ''
-      - description: Read the settings of a host's Vault server and snapshot agent
-        name: vault_protection_host_info
-        namespace: ''
-      - description: Promote permanent non\-voters of an OpenBao cluster
-        name: vault_raft_promote
-        namespace: ''
-      - description: Recognize the cluster that has the data of a snapshot
-        name: vault_recovery_identity_info
-        namespace: ''
-      - description: Write a directory from which another machine can recover Vault
-        name: vault_recovery_kit
-        namespace: ''
-      - description: Read the variables of a recovery kit
-        name: vault_recovery_kit_info
-        namespace: ''
-      - description: Lock a node for a recovery and report what the plan needs
-        name: vault_recovery_node_inspect
-        namespace: ''
-      - description: Perform an operation of a Vault recovery on a host
-        name: vault_recovery_request
-        namespace: ''
-      - description: Run the next steps of a Vault recovery
-        name: vault_recovery_step
-        namespace: ''
-      - description: Stop, start, fence or inspect a node of a cluster with two sites
-        name: vault_site_node
-        namespace: ''
-      - description: Plan the deployment of the hosts of two sites
-        name: vault_site_plan
-        namespace: ''
-      - description: Perform an operation of a failover on a host
-        name: vault_site_request
         namespace: ''
     plugins:
       filter:

@@ -38,6 +38,7 @@ UPGRADING = ROOT / "docs" / "reference" / "upgrading.md"
 BUILDING_BLOCK = "custodes.security_dr.building_block"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 MARKUP = re.compile(r"\b[CVOBIM]\(((?:[^()]|\([^()]*\))*)\)")
+DURATION = re.compile(r" Also accepts a duration, such as V\(\w+\)\.")
 
 
 def markdown(text: str) -> str:
@@ -58,16 +59,23 @@ def _default(option: Mapping[str, Any]) -> str:
     return f"`{str(value).lower() if isinstance(value, bool) else value}`"
 
 
+def _names_all_choices(text: str, option: Mapping[str, Any]) -> bool:
+    default = option.get("default")
+    defaults = default if isinstance(default, list) else [default]
+    return all(choice in defaults or f"V({choice})" in text for choice in option.get("choices", ()))
+
+
 def options(role: str) -> str:
     """Return the table of a role's options, covering all of its entry points."""
     specs = yaml.safe_load((ROOT / "roles" / role / "meta" / "argument_specs.yml").read_text())["argument_specs"]
     all_options = {name: option for spec in specs.values() for name, option in (spec.get("options") or {}).items()}
     rows = ["| option | type | default | description |", "| --- | --- | --- | --- |"]
     for name, option in all_options.items():
-        text = _sentences(option["description"])
-        if "choices" in option:
+        text, is_duration = DURATION.subn("", " ".join(_sentences(option["description"]).split()))
+        kind = "[duration](../../docs/reference/glossary.md)" if is_duration else option.get("type", "str")
+        if not _names_all_choices(text, option):
             text += f" One of {', '.join(f'V({choice})' for choice in option['choices'])}."
-        rows.append(f"| `{name}` | {option.get('type', 'str')} | {_default(option)} | {markdown(text)} |")
+        rows.append(f"| `{name}` | {kind} | {_default(option)} | {markdown(text)} |")
     return "\n".join(rows) + "\n"
 
 
@@ -83,10 +91,15 @@ def list_modules(*, building_blocks: bool) -> dict[str, str]:
     return found
 
 
-def modules(*, building_blocks: bool = False) -> str:
+def modules() -> str:
     """Return the table of the modules for users' own tasks."""
-    rows = [f"| `{name}` | {text} |\n" for name, text in list_modules(building_blocks=building_blocks).items()]
+    rows = [f"| `{name}` | {text} |\n" for name, text in list_modules(building_blocks=False).items()]
     return "| module | |\n| --- | --- |\n" + "".join(rows)
+
+
+def building_blocks() -> str:
+    """Return the names of the other public modules."""
+    return ", ".join(f"`{name}`" for name in list_modules(building_blocks=True)) + "\n"
 
 
 def roles() -> str:
@@ -176,16 +189,12 @@ def thresholds() -> str:
 
 
 def earlier_names() -> str:
-    """Return the table of the names of earlier releases."""
+    """Return the table of the earlier names that users write."""
     kinds = {
         "variable": renamed.VARIABLES,
         "tag and drill part": renamed.DRILL_PARTS,
         "key in the agent's configuration": renamed.AGENT_SETTINGS,
         "metric": renamed.METRICS,
-        "evidence of a finding": renamed.EVIDENCE,
-        "step detail in a recovery record": renamed.STEP_DETAILS,
-        **{f"output of `custodes {name} --last --json`": keys for name, keys in renamed.REPORTS.items()},
-        **{f"result of `{name}`": keys for name, keys in renamed.RESULTS.items()},
     }
     rows = [f"| {kind} | `{old}` | `{new}` |\n" for kind, names in kinds.items() for old, new in names.items()]
     return "| kind | earlier | today |\n| --- | --- | --- |\n" + "".join(rows)
@@ -197,7 +206,7 @@ def regenerate(path: Path) -> str:
         table.__name__: table
         for table in (modules, roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names)
     }
-    generators["building_blocks"] = lambda: modules(building_blocks=True)
+    generators["building_blocks"] = building_blocks
     generators["options"] = lambda: options(path.parent.name)
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 

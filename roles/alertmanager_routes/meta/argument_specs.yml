@@ -74,10 +74,8 @@ argument_specs:
         default: false
       alertmanager_routes_peers:
         description: >-
-          Cluster address (C(HOST:9094)) of every Alertmanager instance, including this one. If the list is empty, the
-          instances do not form a cluster, and each instance sends every notification. This option requires
-          O(alertmanager_routes_install), and is supported only on Debian and Ubuntu. If the list changes, the role restarts
-          Alertmanager. If Alertmanager then fails to start, the role restores the previous peers.
+          Cluster address (C(HOST:9094)) of every Alertmanager, including this one. If empty, each instance sends every notification. It
+          needs O(alertmanager_routes_install), on Debian or Ubuntu. A change restarts Alertmanager, and is undone if that fails.
         type: list
         elements: str
         default: []

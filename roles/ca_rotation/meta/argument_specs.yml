@@ -12,9 +12,9 @@ argument_specs:
       - The first step of C(playbooks/rotate_root_ca.yml).
     options: &options
       ca_rotation_provider:
-        description:
-          - If set to V(vault_pki), Vault creates, activates and retires the root.
-          - Use V(files) for any other CA, such as step-ca. You then create and activate the root yourself.
+        description: >-
+          With V(vault_pki), Vault creates, activates and retires the root. With V(files), you create and activate the root of another CA
+          yourself.
         type: str
         choices: [vault_pki, files]
         default: vault_pki
@@ -51,11 +51,11 @@ argument_specs:
         choices: [rsa, ec]
         default: rsa
       ca_rotation_old_file:
-        description: PEM file of the old root on the controller. Used only if C(ca_rotation_provider) is V(files).
+        description: PEM file of the old root on the controller, for the provider V(files).
         type: str
         default: ""
       ca_rotation_new_file:
-        description: PEM file of the new root on the controller. Used only if C(ca_rotation_provider) is V(files).
+        description: PEM file of the new root on the controller, for the provider V(files).
         type: str
         default: ""
       ca_rotation_hosts:
@@ -74,9 +74,9 @@ argument_specs:
         type: str
         default: custodes.security_dr.trust_store
       ca_rotation_endpoints:
-        description:
-          - All servers that use a certificate from this CA, in the same format as the C(endpoints) option of
-            M(custodes.security_dr.tls_endpoint_info). The controller connects to them.
+        description: >-
+          All servers with a certificate from this CA, like C(endpoints) of M(custodes.security_dr.tls_endpoint_info). The controller
+          connects to them.
         type: list
         elements: dict
         default: []
@@ -87,9 +87,7 @@ argument_specs:
         type: raw
         default: 60
       ca_rotation_probes:
-        description:
-          - Test certificates to request before any certificate is reissued. Each must verify with the new root alone.
-          - The probes run with every value of C(ca_rotation_provider).
+        description: Test certificates that must verify with the new root alone, before any certificate is reissued.
         type: list
         elements: dict
         default: []
@@ -114,9 +112,8 @@ argument_specs:
         no_log: true
       ca_rotation_activate_tasks:
         description: >-
-          Task file that makes the CA sign with the new root. It runs on the controller. The tasks must be idempotent.
-          If the provider is V(vault_pki), they run after Vault has activated the root, so you can use them, for example,
-          to replace an intermediate CA in another mount. A recovery does not run them.
+          Idempotent task file that makes the CA sign with the new root. It runs on the controller, with V(vault_pki) after Vault has
+          activated the root. A recovery does not run it.
         type: str
         default: ""
       ca_rotation_reissue_tasks:
@@ -124,14 +121,12 @@ argument_specs:
         type: str
         default: ""
       ca_rotation_reissue_services:
-        description: Services that the role restarts after the renewal. This is usually set as a host or group variable.
+        description: Services that the role restarts after the renewal.
         type: list
         elements: str
         default: []
       ca_rotation_cert_manager:
-        description:
-          - cert-manager Certificates that must verify with the new root. The playbooks renew them if necessary. The
-            controller needs the Python package C(kubernetes) and the permissions in C(manifests/rbac/cert-manager.yml).
+        description: cert-manager Certificates that must verify with the new root. The playbooks renew them if necessary.
         type: list
         elements: dict
         default: []
@@ -169,9 +164,7 @@ argument_specs:
         default: {}
         no_log: true
       ca_rotation_retire:
-        description: >-
-          Set this to the name of the old root to confirm that you want to retire it. If empty, the old root remains
-          trusted.
+        description: Name of the old root, which confirms its retirement. If empty, it stays trusted.
         type: str
         default: ""
       ca_rotation_directory:

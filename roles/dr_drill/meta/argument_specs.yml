@@ -12,26 +12,23 @@ argument_specs:
       - First step of C(playbooks/dr_drill.yml). See docs/guides/drills.md for examples.
     options: &options
       dr_drill_parts:
-        description:
-          - Drill parts to run. To narrow this list, pass part names to C(--tags) or C(--skip-tags).
-          - The optional part V(failover) moves the production Vault to the second site and back. Add it here, or name it in C(--tags).
+        description: >-
+          Parts to run. C(--tags) and C(--skip-tags) narrow this list. The optional part V(failover) moves the production Vault to the
+          second site and back.
         type: list
         elements: str
         default: ["vault", "logs", "certificates", "alerting", "host_detection", "monitoring"]
       dr_drill_mode:
-        description:
-          - Run mode. V(rehearsal) stops nothing and only checks that a drill is possible. V(drill) stops services and measures the recovery.
+        description: V(rehearsal) only checks that a drill is possible. V(drill) stops services and measures the recovery.
         type: str
         choices: [rehearsal, drill]
         default: "rehearsal"
       dr_drill_operator:
-        description:
-          - Operator name to store in the drill record. Required.
+        description: Operator's name for the record. Required.
         type: str
         default: ""
       dr_drill_reason:
-        description:
-          - Reason for the drill. It is stored in the drill record.
+        description: Reason for the drill, for the record.
         type: str
         default: ""
       dr_drill_environment:
@@ -40,20 +37,17 @@ argument_specs:
         type: str
         default: ""
       dr_drill_confirm:
-        description:
-          - Repeat the environment name here to confirm the drill. Required if O(dr_drill_mode=drill), unless V(vault) is the only drill part that you run.
-          - With the part V(failover), this also confirms that the production Vault moves to the second site and back.
+        description: >-
+          Name of the environment, which confirms the drill and its failover. Required if O(dr_drill_mode=drill), unless V(vault) is the
+          only part.
         type: str
         default: ""
       dr_drill_window:
-        description:
-          - Maintenance window. The C(begin) and C(end) keys are UTC times such as V(2026-11-27T20:00Z). Required
-            whenever O(dr_drill_confirm) is required.
+        description: Maintenance window, with C(begin) and C(end) such as V(2026-11-27T20:00Z). Required together with O(dr_drill_confirm).
         type: dict
         default: {}
       dr_drill_records:
-        description:
-          - Directory on the controller that stores the drill records. The drill refuses a directory that another user can write to.
+        description: Directory on the controller for the records. No other user may have write access.
         type: path
       dr_drill_stop_on_failure:
         description:
@@ -67,9 +61,7 @@ argument_specs:
         type: raw
         default: 600
       dr_drill_fault_wait:
-        description:
-          - Maximum number of seconds to wait for a fault to take effect, or for the service to recover.
-          - Also accepts a duration, such as V(90s).
+        description: Seconds to wait for a fault to take effect, or for the service to recover. Also accepts a duration, such as V(90s).
         type: raw
         default: 60
       dr_drill_finding_owner:
@@ -90,8 +82,7 @@ argument_specs:
         elements: dict
         default: []
       dr_drill_metrics_file:
-        description:
-          - Path on the controller to the metrics file for the node_exporter textfile collector.
+        description: File on the controller for node_exporter's textfile collector.
         type: path
         default: ""
       dr_drill_hooks:
@@ -106,9 +97,7 @@ argument_specs:
         no_log: true
         default: {}
       dr_drill_signature:
-        description:
-          - Options for M(custodes.security_dr.drill_signature), such as C(method) and C(key). That module signs the records. If
-            empty, the records are not signed.
+        description: Options of M(custodes.security_dr.drill_signature), such as C(method) and C(key). If empty, the records are not signed.
         type: dict
         default: {}
       dr_drill_reports:
@@ -128,9 +117,7 @@ argument_specs:
         type: dict
         default: {}
       dr_drill_abort_labels:
-        description:
-          - Labels that identify real alerts. If an alert with these labels is firing when a drill part is about to start, the drill aborts.
-          - During a fault, such an alert causes an immediate rollback and aborts the drill, unless the fault expects the alert.
+        description: Labels of the alerts that abort the drill, unless the fault expects them.
         type: dict
         default: {"severity": "critical"}
       dr_drill_abort_ignore:
@@ -140,27 +127,23 @@ argument_specs:
         elements: str
         default: ["Watchdog", "DR_DRILL_TEST"]
       dr_drill_abort_unreachable_after:
-        description:
-          - Seconds without a response from any Alertmanager during a fault until the drill rolls the fault back and aborts.
-          - Also accepts a duration, such as V(90s).
+        description: >-
+          Seconds without a response from any Alertmanager, after which a fault is rolled back and the drill aborts. Also accepts a
+          duration, such as V(90s).
         type: raw
         default: 30
       dr_drill_alert_resolve_wait:
-        description:
-          - Seconds to wait before the next drill part until the drill's own alerts resolve.
-            If an alert is still firing after this time, the drill aborts.
-          - Also accepts a duration, such as V(15m).
+        description: >-
+          Seconds to wait before the next part until the drill's own alerts resolve. If one still fires, the drill aborts. Also accepts a
+          duration, such as V(15m).
         type: raw
         default: 180
       dr_drill_receiver:
-        description:
-          - Options for M(custodes.security_dr.alert_receiver_info), such as C(type) and C(token). That module checks that an alert arrived.
+        description: Options of M(custodes.security_dr.alert_receiver_info), such as C(type) and C(token).
         type: dict
         default: {}
       dr_drill_vault_hosts:
-        description:
-          - Hosts in the isolated DR cluster. Each host needs C(vault_api_addr). Vault must be installed, contain no
-            data, and use the same seal as the snapshots.
+        description: Hosts of the isolated DR cluster. Each needs C(vault_api_addr), and an empty Vault with the seal of the snapshots.
         type: list
         elements: str
       dr_drill_vault_unreachable:
@@ -171,9 +154,7 @@ argument_specs:
         elements: dict
         default: []
       dr_drill_vault_objective:
-        description:
-          - Maximum number of seconds until the canary secrets are readable on every node.
-          - Also accepts a duration, such as V(15m).
+        description: Seconds until the canaries must be readable on every node. Also accepts a duration, such as V(15m).
         type: raw
         default: 300
       dr_drill_vault_data_path:
@@ -196,49 +177,38 @@ argument_specs:
         elements: str
         default: []
       dr_drill_logs_marker_file:
-        description:
-          - Log file on each host to which the drill writes the test line. The file must be shipped to the backends. If empty,
-            the systemd journal is used.
+        description: File on each host for the test line, which must be shipped to the backends. If empty, the journal is used.
         type: path
         default: ""
       dr_drill_logs_primary:
-        description:
-          - Primary log backend, in the same format as an entry in the C(backends) option of
-            M(custodes.security_dr.log_marker_info).
+        description: Primary log backend, like an entry of C(backends) in M(custodes.security_dr.log_marker_info).
         type: dict
         default: {}
       dr_drill_logs_secondary:
-        description:
-          - Secondary log backend, in the same format as O(dr_drill_logs_primary).
+        description: Secondary log backend, in the same format.
         type: dict
         default: {}
       dr_drill_logs_objective:
-        description:
-          - Maximum number of seconds for a test line to reach the secondary backend.
-          - Also accepts a duration, such as V(90s).
+        description: Seconds until the secondary backend must have the test line. Also accepts a duration, such as V(90s).
         type: raw
         default: 30
       dr_drill_logs_backlog_wait:
-        description:
-          - Maximum number of seconds for the restarted primary backend to receive the log lines that it missed.
-          - Also accepts a duration, such as V(15m).
+        description: Seconds until the restarted primary backend must have the lines that it missed. Also accepts a duration, such as V(15m).
         type: raw
         default: 120
       dr_drill_certificates_fault:
-        description:
-          - Fault that stops the CA, in the same format as O(dr_drill_logs_fault).
+        description: Fault that stops the CA, like O(dr_drill_logs_fault).
         type: dict
         default: {}
       dr_drill_certificates_endpoints:
-        description:
-          - TLS endpoints that must stay valid, in the same format as the C(endpoints) option of
-            M(custodes.security_dr.tls_endpoint_info). One of these endpoints must serve the certificate that the drill renews.
+        description: >-
+          TLS endpoints that must stay valid, like C(endpoints) of M(custodes.security_dr.tls_endpoint_info). One must serve the renewed
+          certificate.
         type: list
         elements: dict
         default: []
       dr_drill_certificates_ca_cert:
-        description:
-          - Path on the controller to the root certificates used to verify the endpoints.
+        description: File on the controller with the root certificates of the endpoints.
         type: path
         default: ""
       dr_drill_certificates_renew:
@@ -250,16 +220,13 @@ argument_specs:
         type: dict
         default: {}
       dr_drill_certificates_objective:
-        description:
-          - Maximum number of seconds from CA recovery until an endpoint presents the new certificate.
-          - Also accepts a duration, such as V(15m).
+        description: Seconds from the CA's restart until an endpoint must serve the new certificate. Also accepts a duration, such as V(15m).
         type: raw
         default: 120
       dr_drill_certificates_backdate:
-        description:
-          - Maximum number of seconds by which the validity of the renewed certificate may begin before the restart of the CA.
-            An older certificate does not count as renewed. Raise this value if your CA backdates certificates further.
-          - Also accepts a duration, such as V(15m).
+        description: >-
+          Seconds by which the renewed certificate's validity may begin before the CA's restart. Raise it if your CA backdates further. Also
+          accepts a duration, such as V(15m).
         type: raw
         default: 900
       dr_drill_alerting_labels:
@@ -273,25 +240,19 @@ argument_specs:
         type: bool
         default: false
       dr_drill_alerting_acknowledge_wait:
-        description:
-          - Maximum number of seconds to wait for the acknowledgment.
-          - Also accepts a duration, such as V(15m).
+        description: Seconds to wait for the acknowledgment. Also accepts a duration, such as V(15m).
         type: raw
         default: 900
       dr_drill_alerting_objective:
-        description:
-          - Maximum number of seconds until DR_DRILL_TEST reaches the receiver.
-          - Also accepts a duration, such as V(15m).
+        description: Seconds until the receiver must have DR_DRILL_TEST. Also accepts a duration, such as V(15m).
         type: raw
         default: 120
       dr_drill_host_detection_host:
-        description:
-          - Host on which the drill simulates an intrusion. Host detection must be installed on this host.
+        description: Host with host detection, on which the drill simulates an intrusion.
         type: str
         default: ""
       dr_drill_host_detection_fault:
-        description:
-          - Fault that disconnects O(dr_drill_host_detection_host) from its log store, in the same format as O(dr_drill_logs_fault).
+        description: Fault that disconnects that host from its log store, like O(dr_drill_logs_fault).
         type: dict
         default: {}
       dr_drill_host_detection_command:
@@ -306,18 +267,14 @@ argument_specs:
         type: path
         default: "/var/tmp"
       dr_drill_host_detection_receiver:
-        description:
-          - Emergency receiver, in the same format as O(dr_drill_receiver).
+        description: Emergency receiver, like O(dr_drill_receiver).
         type: dict
       dr_drill_host_detection_objective:
-        description:
-          - Maximum number of seconds until the alert reaches the emergency receiver.
-          - Also accepts a duration, such as V(15m).
+        description: Seconds until the emergency receiver must have the alert. Also accepts a duration, such as V(15m).
         type: raw
         default: 120
       dr_drill_monitoring_fault:
-        description:
-          - Fault that stops the primary Prometheus server, in the same format as O(dr_drill_logs_fault).
+        description: Fault that stops the primary Prometheus server, like O(dr_drill_logs_fault).
         type: dict
         default: {}
       dr_drill_monitoring_labels:
@@ -326,15 +283,11 @@ argument_specs:
         type: dict
         default: {"alertname": "PrometheusDown"}
       dr_drill_monitoring_objective:
-        description:
-          - Maximum number of seconds until the secondary server's alert reaches the receiver.
-          - Also accepts a duration, such as V(15m).
+        description: Seconds until the receiver must have the secondary server's alert. Also accepts a duration, such as V(15m).
         type: raw
         default: 120
       dr_drill_failover_objective:
-        description:
-          - Maximum number of seconds until the canaries are readable on the new site, for the failover and for the failback.
-          - Also accepts a duration, such as V(15m).
+        description: Seconds until the canaries must be readable on the new site, in each direction. Also accepts a duration, such as V(15m).
         type: raw
         default: 300
         version_added: 1.1.0

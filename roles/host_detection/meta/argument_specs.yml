@@ -103,15 +103,15 @@ argument_specs:
         type: str
         default: "03:00"
       host_detection_randomized_delay:
-        description: Maximum random delay before each run. Sets the systemd option C(RandomizedDelaySec).
+        description: The timer's C(RandomizedDelaySec).
         type: str
         default: 30s
       host_detection_timeout:
-        description: Maximum duration of a run. Sets the systemd option C(TimeoutStartSec).
+        description: The service's C(TimeoutStartSec).
         type: str
         default: 2min
       host_detection_memory_max:
-        description: Memory limit for each run. Sets the systemd option C(MemoryMax).
+        description: The service's C(MemoryMax).
         type: str
         default: 128M
       host_detection_resident:

@@ -11,20 +11,15 @@ argument_specs:
       - Each of the seven steps has its own task file, and all use these options. C(playbooks/recover_vault.yml) runs them in order.
     options:
       vault_recovery_snapshot:
-        description:
-          - Path to a snapshot, or to a directory of snapshots, on the controller. A value with a slash is a path, unless
-            it is a URL or a name in a date folder of the store, such as V(2026-12-01/node.snap).
-          - The URL of a snapshot or a store, such as V(s3://BUCKET/PREFIX/NAME.snap), uses the credentials in O(vault_recovery_store).
-          - If O(vault_recovery_store) is set, the value can be V(latest), V(previous), a snapshot name, or an ISO 8601
-            timestamp. A timestamp selects the newest snapshot that was taken at or before it.
+        description: >-
+          Snapshot in the store: V(latest), V(previous), a name, or an ISO 8601 time, which selects the newest snapshot up to that time. It
+          can also be a file or a directory on the controller, or a URL, which uses the store's credentials. A value with a slash is a path,
+          unless it is in a date folder of the store, such as V(2026-12-01/node.snap).
         type: str
         default: ""
       vault_recovery_store:
-        description:
-          - Snapshot store as a URL, a path or a dictionary, like an entry in the C(stores) option of
-            M(custodes.security_dr.vault_snapshot_fetch). The snapshot is downloaded to O(vault_recovery_directory). If
-            a snapshot is invalid, the recovery uses the previous snapshot, and the recovery record lists the rejected snapshot.
-          - If empty, the recovery uses C(vault_store), and by default its latest snapshot.
+        description: >-
+          Snapshot store as a URL, a path or a dictionary. If empty, the recovery uses C(vault_store), and by default its latest snapshot.
         type: raw
         default: {}
         no_log: true
@@ -34,7 +29,7 @@ argument_specs:
         type: list
         elements: str
       vault_recovery_ca_cert:
-        description: Path to a PEM file on the controller. It contains the CA certificates used to verify the nodes.
+        description: PEM file on the controller with the CA certificates of the nodes.
         type: str
       vault_recovery_auth:
         description: >-
@@ -52,12 +47,9 @@ argument_specs:
         elements: str
         default: []
       vault_recovery_key_shares:
-        description:
-          - Key shares of the source cluster (recovery key shares for auto-unseal, or unseal key shares for a Shamir seal).
-          - If the cluster uses a Shamir seal, the key shares unseal the nodes. If O(vault_recovery_auth) is empty, they
-            are also used to generate the root token that reads the canaries.
-          - A list, one string, or the output of C(operator init) as text, JSON or YAML.
-          - The default is C(vault_key_shares).
+        description: >-
+          Unseal or recovery key shares of the source cluster, as a list, one string, or the output of C(operator init). The default is
+          C(vault_key_shares).
         type: raw
         no_log: true
       vault_recovery_confirm:
@@ -107,26 +99,20 @@ argument_specs:
         type: bool
         default: false
       vault_recovery_origin_isolated:
-        description:
-          - Whether the nodes to recover are isolated from the source cluster (the cluster that the snapshot was taken
-            from). If V(true), the source cluster may keep running.
-          - If V(false), the preflight fails when the source cluster is still running. To detect this, the preflight
-            looks for that cluster's ID on the node named in the snapshot's manifest, and on hosts of the inventory
-            group C(vault) that are not in O(vault_recovery_nodes). The queries run on the nodes to recover, or on the controller if no node can run
-            them.
+        description: >-
+          Whether the source cluster may keep running, because the nodes are isolated from it. If V(false), the preflight looks for that
+          cluster on the node that the manifest names, and on the other hosts of the group C(vault). It queries them from the nodes, or else
+          from the controller.
         type: bool
         default: false
       vault_recovery_generate_root_enabled:
-        description:
-          - Whether the node configuration allows generating a root token from key shares. Vault 2 and newer and OpenBao
-            2.5.3 and newer do not allow this by default.
-          - The recovery needs such a token if O(vault_recovery_auth) is empty. In that case, the preflight refuses to
-            recover these versions unless this option is V(true). Before the restore, the playbook checks the setting
-            again on the temporary cluster.
+        description: >-
+          Whether you have allowed the nodes to generate a root token from key shares. Vault 2, and OpenBao since 2.5.3, refuse that by
+          default.
         type: bool
         default: false
       vault_recovery_target_token:
-        description: Token for the cluster being replaced. It is used for the safety snapshot and the restore.
+        description: Token for the cluster being replaced.
         type: str
         default: ""
         no_log: true
@@ -144,17 +130,14 @@ argument_specs:
         default: []
       vault_recovery_rto:
         description: >-
-          Recovery time objective in seconds. The recovery record shows whether the objective was met. A missed
-          objective does not fail the recovery.
-          Also accepts a duration, such as V(15m).
+          Recovery time objective in seconds. If it is missed, the record says so, but the recovery does not fail. Also accepts a duration,
+          such as V(15m).
         type: raw
         default: 900
       vault_recovery_rpo:
-        description:
-          - Recovery point objective in seconds. This is the maximum acceptable age of the snapshot when the recovery
-            starts. The default is C(vault_rpo) or else 26 hours, like the threshold of the C(VaultSnapshotStale) alert.
-          - The recovery record shows whether the objective was met. A missed objective does not fail the recovery.
-          - Also accepts a duration, such as V(26h).
+        description: >-
+          Objective for the snapshot's age at the start of the recovery, in seconds. The default is C(vault_rpo), or else 26 hours. A miss
+          only shows in the record. Also accepts a duration, such as V(26h).
         type: raw
         default: 93600
       vault_recovery_wait_timeout:
@@ -162,48 +145,35 @@ argument_specs:
         type: raw
         default: 120
       vault_recovery_redundancy_timeout:
-        description:
-          - Maximum number of seconds to wait until the cluster tolerates the loss of a node. If V(0), the playbook does not wait.
-          - Also accepts a duration, such as V(15m).
+        description: >-
+          Seconds to wait until the cluster tolerates the loss of a node. V(0) skips the wait. Also accepts a duration, such as V(15m).
         type: raw
         default: 120
       vault_recovery_directory:
-        description:
-          - Directory on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs
-            its own directory.
-          - Each run writes its record as C(recovery-TIME.json), C(recovery-TIME.md) and C(recovery-TIME.html), even if
-            the recovery failed. The HTML page is self-contained.
+        description: Directory on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs its own.
         type: path
       vault_recovery_metrics_file:
-        description:
-          - Path on the controller to a metrics file for the node_exporter textfile collector. It contains the end time
-            and the result of the last recovery. Each cluster needs its own file.
+        description: File on the controller for node_exporter's textfile collector. Each cluster needs its own.
         type: str
         default: ""
       vault_recovery_lock_path:
-        description:
-          - Path to the lock on each node, which prevents a simultaneous recovery of the same cluster from another
-            controller. The parent directory must be writable only by root, and must be cleared at reboot. Two clusters
-            on the same hosts need two paths.
+        description: >-
+          Lock on each node. Its directory must be writable only by root, and be cleared at reboot. Two clusters on the same hosts need two
+          paths.
         type: str
         default: /run/vault-recovery.lock
       vault_recovery_force_unlock:
-        description:
-          - ID of another recovery whose lock you want to take over. The lock error message includes this ID.
-          - Set it only if you know that the other recovery's ansible-playbook process is no longer running. You do not
-            need this option to resume an interrupted recovery in the same O(vault_recovery_directory).
+        description: >-
+          ID of another recovery whose lock to take over, from the error message. Set it only if that recovery's process has ended.
         type: str
         default: ""
       vault_recovery_stop_command:
-        description:
-          - Command that stops Vault on a node. It runs with C(become). A host variable overrides it. The default is
-            C(systemctl stop vault) or C(systemctl stop openbao).
-          - If every node is a host in the C(vault) inventory group, the playbook stops all empty nodes but the first.
-            It restores on the first node, restarts that node, and starts the others.
+        description: >-
+          Command that stops Vault on a node. It runs with C(become). A host variable overrides it. The default is C(systemctl stop vault)
+          or C(systemctl stop openbao).
         type: str
       vault_recovery_start_command:
-        description: Command that starts Vault on a node after O(vault_recovery_stop_command), or when a resumed recovery finds the node down.
-          The default is C(systemctl start vault) or C(systemctl start openbao).
+        description: Command that starts Vault on a node, like O(vault_recovery_stop_command).
         type: str
       vault_recovery_data_path:
         description: Vault's data directory, if the preflight cannot find it in the running server. The preflight checks its free space.
@@ -221,12 +191,13 @@ argument_specs:
           - The default is C(address) in the nodes' C(vault_server_seal_options). An empty string skips the check.
         type: str
       vault_recovery_accept_risks:
-        description: Kinds of risks that do not stop the recovery. The kinds are audit, seal_key, key_shares, leases, clock and addresses.
+        description: >-
+          Risks that do not stop the recovery: audit, seal_key, key_shares, leases, clock or addresses.
         type: list
         elements: str
         default: []
       vault_recovery_create_directories:
-        description: Audit log directories that the playbook may create if they are missing. The preflight lists the missing directories.
+        description: Missing audit log directories that the playbook may create.
         type: list
         elements: str
         default: []
@@ -244,9 +215,7 @@ argument_specs:
         type: str
         default: ""
       vault_recovery_drill:
-        description:
-          - Set by the role C(dr_drill), with C(hosts), C(directory), C(lock_id) and C(rto). The recovery then restores an
-            isolated copy on these hosts, and ignores the options that point to the production cluster.
+        description: Set by the role C(dr_drill), with C(hosts), C(directory), C(lock_id) and C(rto).
         type: dict
         default: {}
       vault_recovery_failover:

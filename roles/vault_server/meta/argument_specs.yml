@@ -19,10 +19,9 @@ argument_specs:
         type: str
         default: ""
       vault_server_ca_cert:
-        description:
-          - PEM file on the controller with the CA certificates of the nodes. The role copies it to the hosts, because
-            the nodes verify each other when they join.
-          - The default is C(vault_recovery_ca_cert), E(BAO_CACERT) or E(VAULT_CACERT). If all three are empty, the system trust store is used.
+        description: >-
+          PEM file on the controller with the CA certificates of the nodes. The default is C(vault_recovery_ca_cert), C(BAO_CACERT),
+          C(VAULT_CACERT), or else the system trust store.
         type: str
       vault_server_seal_type:
         description: Seal type. Only OpenBao supports V(static).
@@ -30,16 +29,14 @@ argument_specs:
         choices: [shamir, awskms, gcpckms, azurekeyvault, transit, static]
         default: shamir
       vault_server_seal_options:
-        description:
-          - Options of the seal stanza, such as C(region), C(kms_key_id) and C(endpoint) for V(awskms).
-          - For a multi-region key, C(kms_key_id) is the ID of the replica key in C(region).
-          - The role fails if the options contain a secret. Put secrets into O(vault_server_environment).
+        description: >-
+          Options of the seal stanza, without secrets. For a multi-region key, C(kms_key_id) is the ID of the replica key in C(region).
         type: dict
         default: {}
       vault_server_environment:
-        description:
-          - Environment variables for Vault, such as the seal's credentials. They are written to a file that only root can read.
-          - A value can span multiple lines, such as a PEM certificate. Lists and dictionaries are written as JSON.
+        description: >-
+          Environment variables for Vault, such as the seal's credentials. Only root can read them. A value can have several lines. Lists
+          and dictionaries are written as JSON.
         type: dict
         default: {}
         no_log: true
@@ -84,11 +81,10 @@ argument_specs:
         type: str
         default: ""
       vault_server_releases_directory:
-        description:
-          - Directory on the host for releases that are installed from an archive or a binary. Each release gets its own subdirectory.
-          - Only root may have write access to the directory and its parent directories, because root runs the programs in it.
-            The role fails if any other user has write access.
-          - The default is C(/usr/local/lib/vault-releases) or C(/usr/local/lib/openbao-releases). An upgraded host keeps its directory.
+        description: >-
+          Directory on the host for the releases from an archive or a binary. Only root may have write access to it and its parents, because
+          root runs the programs in it. The default is C(/usr/local/lib/vault-releases) or C(/usr/local/lib/openbao-releases). An upgraded
+          host keeps its directory.
         type: path
       vault_server_user:
         description: User and group that run the server. The default is V(vault) or V(openbao).
@@ -124,10 +120,7 @@ argument_specs:
           addresses.
         type: str
       vault_server_http_read_timeout:
-        description:
-          - Value of the listener's C(http_read_timeout), such as V(15m) or V(900s). Vault aborts a request if its upload
-            takes longer than this.
-          - The timeout must be long enough to upload the largest snapshot during a restore. Vault's default is 30 seconds.
+        description: The listener's C(http_read_timeout). It must allow the upload of the largest snapshot.
         type: str
         default: 15m
       vault_server_raft:
@@ -154,8 +147,7 @@ argument_specs:
         description: Path to the private key on the host. The default is C(tls/server.key) in O(vault_server_config_directory).
         type: path
       vault_server_protect_data:
-        description: Whether to protect a node that already holds data. If enabled, the role refuses to remove the static seal
-          key, and refuses to change or remove an C(audit) stanza.
+        description: Whether to refuse, on a node with data, to remove the static seal key, or to change or remove an C(audit) stanza.
         type: bool
         default: true
       vault_server_kms_plugin:
@@ -178,10 +170,9 @@ argument_specs:
         type: bool
         default: false
       vault_server_audit_file:
-        description:
-          - Audit log file on each node. Use a path in O(vault_server_log_directory).
-          - If the product is Vault, the role enables the audit device once the cluster is serving requests. This needs O(vault_server_auth).
-          - If the product is OpenBao, the role writes an C(audit) stanza. You cannot change the path afterward.
+        description: >-
+          Audit log on each node, in O(vault_server_log_directory). On Vault, enabling the device needs O(vault_server_auth). On OpenBao,
+          the role writes an C(audit) stanza. You cannot change the path afterward.
         type: str
         default: ""
       vault_server_auth:
@@ -197,9 +188,9 @@ argument_specs:
         default: {}
         no_log: true
       vault_server_unseal_keys:
-        description: Key shares that unseal a restarted node if the seal type is V(shamir). If you use this seal
-          type and do not set the key shares, the role fails after it restarts the first node. A list, one string, or
-          the output of C(operator init). The default is C(vault_key_shares).
+        description: >-
+          Key shares that unseal a restarted node with a Shamir seal. Without them, the role fails after the first restart. A list, one
+          string, or the output of C(operator init). The default is C(vault_key_shares).
         type: raw
         no_log: true
       vault_server_upgrade_snapshot:

@@ -20,7 +20,7 @@ argument_specs:
           The default is C(vault_store), or else the directory C(/var/backups/vault). An agent that already uses that directory keeps it.
         type: raw
       vault_snapshot_credentials:
-        description: Secrets, keyed by name. Each secret is written to a file that only root can read, and systemd passes it to the service.
+        description: Secrets, keyed by name. Only root and the service can read them.
         type: dict
         no_log: true
         default: {}
@@ -60,14 +60,13 @@ argument_specs:
         default: true
       vault_snapshot_max_key_loss_percent:
         description: >-
-          Maximum percentage drop in the key count, compared with the last valid snapshot. If a snapshot exceeds this limit,
-          the agent flags the snapshot and does not delete any old snapshots.
+          Largest drop in the number of keys since the last valid snapshot. Above it, the agent flags the snapshot, and deletes nothing.
         type: int
         default: 50
       vault_snapshot_read_back_every:
         description: >-
-          Verifies each stored copy with a full download every N runs, where N is this value. If a store reports no
-          checksums, the agent downloads the copy in every run. With O(vault_rpo), the default is the number of runs in a day, and at least 7.
+          Number of runs between two full downloads of a stored copy. A store without checksums is read back in every run. With
+          C(vault_rpo), the default is the runs of one day, at least 7.
         type: int
         default: 7
       vault_snapshot_first_byte_timeout:
@@ -106,10 +105,9 @@ argument_specs:
         default: []
       vault_snapshot_secret_id_ttl:
         description: >-
-          Lifetime of a secret ID in seconds. V(0) means that it does not expire, and the role warns. Each run of the role replaces a secret ID that has
-          passed half of its lifetime. If the role does not run before the secret ID expires, backups fail.
-          The role also replaces a secret ID with another lifetime, and rejects a value above the mount's maximum lease TTL (32 days by default).
-          Also accepts a duration, such as V(30d).
+          Lifetime of a secret ID in seconds, at most the mount's maximum lease TTL. V(0) means no expiry. A run of the role replaces a
+          secret ID that has passed half of its lifetime, or has another lifetime. An expired one fails the backups. Also accepts a
+          duration, such as V(30d).
         type: raw
         default: 0
       vault_snapshot_on_calendar:
@@ -118,16 +116,16 @@ argument_specs:
         default: "*-*-* 02:00:00"
       vault_snapshot_randomized_delay:
         description: >-
-          Maximum random delay. Sets the systemd option C(RandomizedDelaySec). Ignored if
-          O(vault_snapshot_only_on_leader) is V(true), because then all nodes must start at the same time. With O(vault_rpo), the default is V(0).
+          The timer's C(RandomizedDelaySec). Ignored with O(vault_snapshot_only_on_leader), because then all nodes must start together. With
+          C(vault_rpo), the default is V(0).
         type: str
         default: 30m
       vault_snapshot_timeout:
-        description: Timeout for each run. Sets the systemd option C(TimeoutStartSec).
+        description: The service's C(TimeoutStartSec).
         type: str
         default: 4h
       vault_snapshot_verify:
-        description: Whether the role takes a snapshot after it changes the agent or its configuration. If that snapshot fails, the role fails.
+        description: Whether to take a snapshot after a change of the agent, and to fail if that fails.
         type: bool
         default: true
       vault_snapshot_state_directory:
