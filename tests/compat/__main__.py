@@ -53,8 +53,8 @@ def run_pytest(files: list[Path], environment: dict[str, str], dist: str = "load
 def run_row(name: str, custom_binary: str) -> tuple[str, bool, str]:
     """Return the title of a row, and the result of `run_pytest`."""
     if name in SUITES:
-        # The kills mostly wait, so all workers share them.
-        dist = "load" if name == "kills" else "loadfile"
+        # These tests mostly wait, so all workers share them.
+        dist = "load" if name in ("kills", "dependencies") else "loadfile"
         return name, *run_pytest([TESTS / "compat" / f"test_{name}.py"], {}, dist)
     try:
         server = identify(binary(SERVERS[name]) if name in SERVERS else Path(custom_binary))
