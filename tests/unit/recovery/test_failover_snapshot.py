@@ -9,7 +9,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover import progress, snapshot_steps
 from unit.backup.test_description import write_snapshot
-from unit.recovery.two_sites import A, TwoSites
+from unit.recovery.two_sites import STAGED, A, B, TwoSites
 
 ENCRYPTED = {"type": "filesystem", "path": "/backups", "age_recipients": ["age1recipient"]}
 INVALID = [{"type": "s3", "bucket": ""}, {"type": "filesystem", "path": "/backups", "typo": 1}]
@@ -68,3 +68,10 @@ def test_only_an_unattended_run_does_without_the_key_of_vault_store(sites, is_de
 def test_the_plan_announces_a_snapshot_from_the_store(sites, rpo, is_too_old):
     sites.run("fence", lost=A, store={"type": "filesystem", "path": "/backups"}, rpo=rpo)
     assert ("If the store has a newer one, the failover restores that" in sites.output) is is_too_old
+
+
+def test_the_plan_does_not_call_a_snapshot_of_unknown_age_too_old(sites):
+    sites.report(B, staged={**STAGED, "taken_at": None})
+    sites.run("fence", lost=A, store={"type": "filesystem", "path": "/backups"})
+    assert "The age of the staged snapshot is unknown" in sites.output
+    assert "older than the RPO objective" not in sites.output

@@ -95,10 +95,13 @@ def describe_choice(context: Context) -> list[str]:
     stores = _list_better_stores(context)
     if not stores or not _get_staged(context) or context.settings.snapshot != "latest":
         return []
-    too_old = "The staged snapshot is older than the RPO objective."
+    if get_staged_age(context) is None:
+        reason = "The age of the staged snapshot is unknown."
+    else:
+        reason = "The staged snapshot is older than the RPO objective."
     if any(map(needs_age_key, stores)) and not asks_for_age_key(context):
-        return [f"WARNING: vault_store is encrypted. {too_old} For a newer one, set vault_recovery_age_identity."]
-    return [f"{too_old} If the store has a newer one, the failover restores that."]
+        return [f"WARNING: vault_store is encrypted. {reason} For a newer one, set vault_recovery_age_identity."]
+    return [f"{reason} If the store has a newer one, the failover restores that."]
 
 
 def choose(context: Context) -> None:
