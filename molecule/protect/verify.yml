@@ -31,6 +31,24 @@
       ansible.builtin.assert:
         that: ('tampered with' in recovered.output) == lab_extra
 
+    - name: Lose the cluster, and recover it with only the inventory and the store
+      ansible.builtin.include_tasks: tasks/lose_and_recover.yml
+      vars:
+        kit: vault-kit
+        without_kit:
+          command: ansible-playbook -i inventory custodes.security_dr.recover_vault -e vault_store={{ lab_estate.store | quote }}
+          env: "{{ lab_estate.environment | combine({'VAULT_TOKEN': ''}) }}"
+        disaster: wipe
+        answers:
+          key shares: "{{ lab_estate.shares | join(' ') }}"
+          token: "{{ lab_estate.token }}"
+      when: lab_extra
+
+    - name: Verify that the recovery has controlled the servers through their own unit
+      ansible.builtin.assert:
+        that: "'(item=start)' in recovered.output and 'FAILED' not in recovered.output"
+        fail_msg: "{{ recovered.output }}"
+
     - name: Repeat the path with auto-unseal
       ansible.builtin.include_tasks: tasks/auto_unseal.yml
       vars:

@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_v
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import discovery, opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal, hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
     Host,
@@ -95,12 +95,18 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         try:
             settings = read_settings(self._add_common_store(args["options"]), task_vars or {})
             settings = replace(settings, escrow_stores=self._read_optional_stores("vault_escrow_stores"))
+            answers = args["answers"]
+            if previous is None and (hosts := discovery.list_hosts_to_ask(settings)):
+                if not answers:
+                    return {"changed": False, "ended": False, "hosts_to_ask": hosts}
+                settings = discovery.complete_hosts(settings, answers)
+                answers = []
             if previous is None:
                 context = opening.start(settings, terminal, self._task.check_mode)
             else:
                 context = opening.resume(settings, terminal, previous)
             through = args["through"] or previous["through"]
-            return procedures.advance(context, through, args["answers"])
+            return procedures.advance(context, through, answers)
         except CustodesError as error:
             return {"failed": True, "msg": hide_secrets(settings, str(error)), "error_type": type(error).__name__}
         except Exception as error:
@@ -226,4 +232,6 @@ def _read_host(name: str, variables: Mapping[str, Any]) -> Host:
     seal = host.get("vault_server_seal_options") if host.get("vault_server_seal_type") == "transit" else None
     names = ("vault_api_addr", "vault_product", "vault_quorum_node_id")
     url, product, node_id = (str(host.get(variable) or "") for variable in names)
-    return Host(name, normalize_address(url).rstrip("/"), product, str((seal or {}).get("address") or ""), node_id)
+    transit_url = str((seal or {}).get("address") or "")
+    ssh_host = "" if url else str(host.get("ansible_host") or "")
+    return Host(name, normalize_address(url).rstrip("/"), product, transit_url, node_id, ssh_host=ssh_host)

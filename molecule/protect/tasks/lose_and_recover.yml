@@ -1,5 +1,6 @@
 ---
 # Causes the `disaster`, and recovers from the directory `kit`. The recovery may ask for the kit's password, and for `answers`.
+# `without_kit` replaces the command, its directory and its environment.
 - name: Destroy all data
   ansible.builtin.command:
     argv: ["{{ ansible_playbook_python }}", -m, lab.estate, "{{ disaster }}"]
@@ -7,9 +8,9 @@
 
 - name: Recover the cluster
   lab_type:
-    command: ansible-playbook recover-vault.yml
-    chdir: "{{ lab_other_machine.HOME }}/{{ kit }}"
-    env: "{{ lab_other_machine }}"
+    command: "{{ without_kit.command | default('ansible-playbook recover-vault.yml') }}"
+    chdir: "{{ without_kit.env.HOME | default(lab_other_machine.HOME ~ '/' ~ kit) }}"
+    env: "{{ without_kit.env | default(lab_other_machine) }}"
     answers: "{{ answers | combine({'Vault password': lab_kit_password}) }}"
   register: recovered
 

@@ -10,6 +10,8 @@ results repeat the address. An invalid address is left for the client to refuse.
 from __future__ import annotations
 
 import re
+import socket
+from contextlib import suppress
 
 from ..base.text_files import trim_pasted
 
@@ -54,3 +56,10 @@ def normalize_server_name(name: str) -> str:
 def has_credentials(address: str) -> bool:
     """Return whether an address has a user name, a password or a query string, which may contain a token."""
     return bool(re.search(r"@|[?#].", address))
+
+
+def resolve_name(name: str) -> list[str]:
+    """Return the IP addresses of a host name, or [] if it does not resolve on this machine."""
+    with suppress(OSError, UnicodeError):
+        return sorted({str(one[4][0]).partition("%")[0] for one in socket.getaddrinfo(name, None)})
+    return []

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import socket
 import time
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -19,6 +18,7 @@ from ..base.errors import CustodesError, FileError, RecoveryError
 from ..base.files import explain, read_secret
 from ..base.owned_files import Content
 from ..base.paths import make_directory
+from ..net.addresses import resolve_name
 from ..net.ports import probe_ports
 from ..vault.products import read_variable
 from ..vault.sites import SiteRecord, read_site, write_site
@@ -114,8 +114,8 @@ class SiteNode:
                 urls = [node["url"] for node in old]
                 responses = pool.submit(query_nodes, urls, options["ca_certificates"], _PROBE_SECONDS)
                 ports = pool.submit(probe_ports, [_split(peer["address"]) for peer in others], _PROBE_SECONDS)
-                addresses = pool.map(_resolve, [urlsplit(url).hostname or "" for url in urls])
-                peer_addresses = pool.map(_resolve, [_split(peer["address"])[0] for peer in others])
+                addresses = pool.map(resolve_name, [urlsplit(url).hostname or "" for url in urls])
+                peer_addresses = pool.map(resolve_name, [_split(peer["address"])[0] for peer in others])
                 self.result["seal"] = check_seal(self.run, self.service, server, key_ids)
             self.result |= {
                 "unsealed": [node["host"] for node, one in zip(old, responses.result()) if one["cluster_id"]],
@@ -239,9 +239,3 @@ class SiteNode:
 def _split(address: str) -> tuple[str, int]:
     parts = urlsplit(f"//{address}")
     return parts.hostname or "", parts.port or 8201
-
-
-def _resolve(name: str) -> list[str]:
-    with suppress(OSError, UnicodeError):
-        return sorted({str(one[4][0]).partition("%")[0] for one in socket.getaddrinfo(name, None)})
-    return []

@@ -1,5 +1,6 @@
 ---
 # API addresses of the nodes. By default, the pods in vault_recovery_kubernetes, or vault_api_addr of every host in the inventory group `vault`.
+# A host without vault_api_addr reports the address and the systemd unit of its server.
 vault_recovery_nodes: []
 # StatefulSet that runs the nodes, such as {namespace: vault, statefulset: vault}. The playbook then reaches the nodes with kubectl.
 vault_recovery_kubernetes: {}
@@ -75,8 +76,8 @@ vault_recovery_lock_path: /run/vault-recovery.lock
 # ansible-playbook process is no longer running.
 vault_recovery_force_unlock: ""
 # Commands that stop and start Vault on a node. They run as root. Host variables override them.
-vault_recovery_stop_command: systemctl stop {{ __vault_recovery_product }}
-vault_recovery_start_command: systemctl start {{ __vault_recovery_product }}
+vault_recovery_stop_command: systemctl stop {{ __vault_recovery_unit }}
+vault_recovery_start_command: systemctl start {{ __vault_recovery_unit }}
 # Vault's data directory. The preflight checks its free space on nodes that are hosts of the inventory group `vault`.
 vault_recovery_data_path: /opt/{{ __vault_recovery_product }}/data
 # Kinds of risks that do not stop the recovery. The kinds are audit, seal_key, key_shares, leases, clock and addresses.
@@ -86,7 +87,7 @@ vault_recovery_create_directories: []
 # Directories under which the playbook may create audit log directories.
 vault_recovery_directory_prefixes: [/var/log]
 # Name of the server's systemd unit. The default is vault or openbao. A host variable overrides it.
-vault_recovery_service: "{{ __vault_recovery_product }}"
+vault_recovery_service: "{{ __vault_recovery_unit }}"
 # Command that prints the server log, if you do not use journalctl. It runs on each node, or on the controller if the
 # nodes are not in the inventory.
 vault_recovery_log_command: ""

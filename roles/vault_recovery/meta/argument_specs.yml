@@ -24,8 +24,8 @@ argument_specs:
         default: {}
         no_log: true
       vault_recovery_nodes:
-        description: API addresses of all nodes. The default is C(vault_api_addr) of each host in the inventory group
-          C(vault).
+        description: API addresses of all nodes. By default, each host in the inventory group C(vault) has its C(vault_api_addr), or
+          else reports its server's address and systemd unit.
         type: list
         elements: str
       vault_recovery_ca_cert:

@@ -60,3 +60,6 @@ __vault_recovery_site_answers: >-
 
 # `vault` or `openbao`: vault_product in the inventory, or else the product that the nodes report.
 __vault_recovery_product: "{{ vault_recovery_result.product | default('vault') }}"
+
+# The unit that the host of an operation has reported, or else the usual one.
+__vault_recovery_unit: "{{ item.settings.unit | default(__vault_recovery_product) }}"

@@ -4,8 +4,8 @@
 """Read the journals of all releases.
 
 Format 1 exists in two layouts: the first had fewer facts and other names. The content shows the difference. Format 2
-of the journal adds the nodes that a recovery has stopped or restarted, and the progress of the run. No later run reads
-that progress, so its layout is not part of the format.
+of the journal adds the nodes that a recovery has stopped or restarted, and the progress of the run. The layout of that
+progress is not part of the format: only discovery.py reads it in a later run, and asks for vault_api_addr without it.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 import secrets
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -61,6 +61,7 @@ def start(settings: Settings, terminal: Terminal, check_mode: bool = False) -> C
         kubernetes=kubernetes,
         check_mode=check_mode,
         resumed=opened.resumed,
+        host_settings={host.name: {"unit": host.unit} for host in settings.hosts if host.unit},
     )
     opened.journal.put(run)
     context = Context(settings, opened.journal, terminal)
@@ -86,7 +87,10 @@ def resume(settings: Settings, terminal: Terminal, previous: Mapping[str, Any]) 
             "Cannot continue the recovery: this run has not started it, because steps were skipped (--tags, "
             "--skip-tags, --start-at-task). Nothing was changed. Run the playbook again without these options."
         )
-    context = Context(settings, journal, terminal)
+    # Only the first call of a run asks the hosts for their addresses.
+    urls = {name: url for url, name in journal.run.hosts.items()}
+    hosts = [host._replace(url=host.url or urls.get(host.name, "")) for host in settings.hosts]
+    context = Context(replace(settings, hosts=hosts), journal, terminal)
     context.use_manifest()
     return context
 

@@ -28,7 +28,8 @@ AUTH_OPTIONS = (
 class Host(NamedTuple):
     """An inventory host, with its variables vault_api_addr, vault_product and vault_quorum_node_id.
 
-    `transit_url` is the address of its transit seal. `site` is ``a`` or ``b`` in a failover.
+    `transit_url` is the address of its transit seal. `site` is ``a`` or ``b`` in a failover. `ssh_host` is its
+    ansible_host. `unit` is the systemd unit of its server, if discovery.py has found it.
     """
 
     name: str
@@ -37,6 +38,8 @@ class Host(NamedTuple):
     transit_url: str = ""
     node_id: str = ""
     site: str = ""
+    ssh_host: str = ""
+    unit: str = ""
 
 
 @dataclass(frozen=True, repr=False)
