@@ -13,6 +13,7 @@ import pytest
 from integration.run_ansible import Ansible
 from lab import Lab
 from lab.binaries import PRODUCTS, server
+from lab.debian import install_programs
 from lab.processes import Server
 from lab.seed import Seed, seed
 from lab.vault import VaultCluster
@@ -48,6 +49,12 @@ def pytest_runtest_setup(item):
     for marker, product in PRODUCTS.items():
         if item.get_closest_marker(marker) and server().product != product:
             pytest.skip(f"needs {product}: set LAB_SERVER={marker}")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _sandbox():
+    """Without bubblewrap, an isolated node behaves differently, so a result would depend on the order of the tests."""
+    install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
 
 
 @pytest.fixture(scope="session")

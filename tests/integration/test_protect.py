@@ -55,7 +55,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
 from lab.binaries import server
 from lab.cloud import SeaweedFS
-from lab.debian import install_programs
 from lab.estate import ADMINISTRATOR_POLICY
 from lab.pki import write_private
 from lab.processes import wait_for
@@ -178,7 +177,6 @@ class LocalNode:
 
 
 def test_a_snapshot_is_proven_once_and_a_second_run_asks_only_for_the_password(user, tmp_path):
-    install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
     first, second = user.cluster.keys[:2]
     result = user.prepare(["kit", "kit", *user.credentials.values(), first, "mistyped", second])
     assert result["changed"]
