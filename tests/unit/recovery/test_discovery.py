@@ -53,7 +53,6 @@ def find_urls(settings, *answers):
         ("https://api-1:8300/", "https://api-1:8300"),
         ("", URL),
         ("https://{{ GetPrivateIP }}:8300", "https://vault-1:8300"),
-        ("https://user:password@api-1:8200", URL),
         ("https://all-nodes:8200", URL),
         ("http://all-nodes", "http://vault-1:8200"),
         ("https://localhost:8200", URL),
@@ -92,6 +91,12 @@ def test_a_failure_names_the_host_the_observation_and_the_variable(settings, dow
     down.update([URL, f"https://{OWN}:8200"])
     with pytest.raises(RecoveryError, match=f"vault-1.*{observed}.*vault_api_addr"):
         find_urls(settings, given)
+
+
+def test_a_password_in_api_addr_is_not_shown(settings):
+    with pytest.raises(RecoveryError) as raised:
+        find_urls(settings, answer("https://user:hunter2@api-1:8200", address="192.0.2.9"))
+    assert "hunter2" not in str(raised.value)
 
 
 @pytest.mark.parametrize("options", [{"nodes": [URL]}, {"kubernetes": {"namespace": "a"}}, {"quorum": True}])
