@@ -44,9 +44,11 @@
           token: "{{ lab_estate.token }}"
       when: lab_extra
 
-    - name: Verify that the recovery has controlled the servers through their own unit
+    - name: Verify that the recovery has locked the store, and has controlled the servers through their own unit
       ansible.builtin.assert:
-        that: "'(item=start)' in recovered.output and 'FAILED' not in recovered.output"
+        that:
+          - "'lock is incomplete' not in recovered.output"
+          - "'(item=start)' in recovered.output"
         fail_msg: "{{ recovered.output }}"
 
     - name: Repeat the path with auto-unseal

@@ -12,6 +12,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common import lock_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import cluster_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import (
     lock_cluster,
     unlock_cluster,
@@ -124,3 +126,27 @@ def test_unreadable_lock_in_the_store_is_reported(tmp_path: Path) -> None:
     result = lock(make_holder("1"), store={"type": "filesystem", "path": str(tmp_path)})
     assert result["store"]
     assert "recovery-lock-z.snap.json is damaged" in result["warnings"][0]
+
+
+@pytest.mark.parametrize(
+    ("options", "is_default", "encryption"),
+    [
+        ({}, True, "none"),
+        ({"server_side_encryption": "AES256"}, True, "AES256"),
+        ({"kms_key_id": "key"}, True, None),
+        ({"type": "gcs"}, True, None),
+        ({}, False, None),
+    ],
+)
+def test_the_lock_in_a_plain_vault_store_needs_no_kms(start, tmp_path, monkeypatch, options, is_default, encryption):
+    requested, open_store = [], cluster_lock.open_store
+
+    def open_directory(store):
+        requested.append(store.get("server_side_encryption"))
+        return open_store({"type": "filesystem", "path": str(tmp_path)})
+
+    monkeypatch.setattr(cluster_lock, "open_store", open_directory)
+    context = start(store={"type": "s3", "bucket": "backups", **options}, has_default_store=is_default)
+    lock_steps.lock(context, context.settings.store)
+    lock_steps.unlock(context)
+    assert requested == [encryption, encryption]

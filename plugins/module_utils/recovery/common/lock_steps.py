@@ -29,6 +29,7 @@ def lock(context: Context, store: Mapping[str, Any]) -> None:
     writes = not run.check_mode
     if run.kubernetes:
         run.locks = pod_locks.lock_pods(context.statefulset, run.holder, force_unlock, writes=writes)
+    store = _choose_encryption(context, store)
     result = cluster_lock.lock_cluster(run.holder, context.nodes, run.locks, store, force_unlock, writes=writes)
     run.store_locked = result["store"]
     for warning in result.get("warnings", ()):
@@ -45,6 +46,19 @@ def unlock(context: Context) -> None:
         except CustodesError as error:
             context.warn(f"Cannot remove the lock from the pods: {error}")
     if run.store_locked:
-        result = cluster_lock.unlock_cluster(run.holder, context.settings.store, writes=True)
+        store = _choose_encryption(context, context.settings.store)
+        result = cluster_lock.unlock_cluster(run.holder, store, writes=True)
         for warning in result.get("warnings", ()):
             context.warn(warning)
+
+
+def _choose_encryption(context: Context, store: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Leave the encryption of the lock to the bucket, unless vault_store sets one. The lock has no secret.
+
+    The default of a store is aws:kms, but protect_vault also accepts a plain URL of a service without a KMS.
+    """
+    is_common_bucket = context.settings.has_default_store and store.get("type") == "s3"
+    sets_encryption = store.get("server_side_encryption") or store.get("kms_key_id")
+    if is_common_bucket and not sets_encryption:
+        return {**store, "server_side_encryption": "none"}
+    return store
