@@ -6,9 +6,7 @@
 from __future__ import annotations
 
 import json
-import os
 from contextlib import nullcontext
-from tempfile import NamedTemporaryFile
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import take_snapshot
@@ -23,7 +21,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for, wait_for_peers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from lab.playbook import Playbook
 
 
 def connect(cluster, token=None):
@@ -119,17 +116,3 @@ def test_revoked_token_of_the_transit_seal(lab, in_memory, tmp_path):
     assert caught.value.cause is Code.SEAL_FAILED
     assert not list(tmp_path.iterdir())
     cluster.destroy()
-
-
-@pytest.mark.extra
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can switch to another user")
-def test_preflight_reads_the_files_as_the_service_user(tmp_path):
-    task = {"ansible.builtin.include_role": {"name": "custodes.security_dr.vault_snapshot", "tasks_from": "preflight"}}
-    facts = {"ansible.builtin.set_fact": {"ansible_service_mgr": "systemd", "cacheable": True}}
-    play = tmp_path / "play.yml"
-    play.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": [facts, task]}]))
-    # The service cannot see /tmp. Only root can read this file.
-    with NamedTemporaryFile(dir="/dev/shm") as file:
-        vault = {"url": "https://127.0.0.1:1", "role_id": "role", "ca_cert": file.name}
-        run = Playbook({"vault_snapshot_vault": vault}, tmp_path / "run", None, str(play)).run()
-    assert f"Permission denied for the user custodes-snapshot at {file.name}" in run.flat_output, run.output

@@ -224,6 +224,14 @@ def test_check_mode_changes_nothing_on_a_new_host(dry_run: DryRun) -> None:
     assert dry_run.after == dry_run.before
 
 
+def test_a_file_that_only_root_can_read_is_refused(new_site):
+    ca_cert = "/etc/vault.d/private-ca.pem"
+    new_site.run("install", "--mode=600", "/etc/vault.d/ca.pem", ca_cert)
+    finished = new_site.converge(vault_snapshot_vault={"url": new_site.vault.url, "ca_cert": ca_cert})
+    assert finished.rc != 0
+    assert f"Permission denied for the user custodes-snapshot at {ca_cert}" in finished.flat_output, finished.output
+
+
 def test_first_run_takes_a_verified_snapshot(site: Site, installation: Installation, tmp_path: Path) -> None:
     (name,) = installation.snapshots
     copy = tmp_path / name
