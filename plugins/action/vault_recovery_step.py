@@ -99,7 +99,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             if previous is None and (hosts := discovery.list_hosts_to_ask(settings)):
                 if not answers:
                     return {"changed": False, "ended": False, "hosts_to_ask": hosts}
-                settings = discovery.complete_hosts(settings, answers)
+                settings = discovery.complete_hosts(settings, answers, (task_vars or {})["hostvars"])
                 answers = []
             if previous is None:
                 context = opening.start(settings, terminal, self._task.check_mode)
@@ -232,6 +232,4 @@ def _read_host(name: str, variables: Mapping[str, Any]) -> Host:
     seal = host.get("vault_server_seal_options") if host.get("vault_server_seal_type") == "transit" else None
     names = ("vault_api_addr", "vault_product", "vault_quorum_node_id")
     url, product, node_id = (str(host.get(variable) or "") for variable in names)
-    transit_url = str((seal or {}).get("address") or "")
-    ssh_host = "" if url else str(host.get("ansible_host") or "")
-    return Host(name, normalize_address(url).rstrip("/"), product, transit_url, node_id, ssh_host=ssh_host)
+    return Host(name, normalize_address(url).rstrip("/"), product, str((seal or {}).get("address") or ""), node_id)

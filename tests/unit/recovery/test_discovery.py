@@ -14,6 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
 from unit.vault.fake import OTHER, URL, Answer
 
 OWN, FOREIGN = "192.0.2.1", "192.0.2.2"
+HOSTVARS = {"vault-1": {"ansible_host": OWN}, "vault-2": {}}
 NAMES = {
     **{name: [OWN] for name in ("vault-1", "api-1", "floating", OWN)},
     "vault-2": [FOREIGN],
@@ -35,7 +36,7 @@ def down(vault, monkeypatch):
 
 @pytest.fixture
 def settings(down, tmp_path):
-    return Settings(str(tmp_path), hosts=[Host("vault-1", "", ssh_host=OWN)])
+    return Settings(str(tmp_path), hosts=[Host("vault-1", "")])
 
 
 def answer(api_addr, name="vault-1", address=OWN, hostname="unresolved"):
@@ -44,7 +45,7 @@ def answer(api_addr, name="vault-1", address=OWN, hostname="unresolved"):
 
 
 def find_urls(settings, *answers):
-    return [host.url for host in discovery.complete_hosts(settings, answers).hosts]
+    return [host.url for host in discovery.complete_hosts(settings, answers, HOSTVARS).hosts]
 
 
 @pytest.mark.parametrize(
@@ -108,7 +109,7 @@ def test_only_a_restore_of_inventory_hosts_asks_those_without_an_address(setting
 
 @pytest.fixture
 def interrupted(settings, start):
-    found = discovery.complete_hosts(settings, [answer("https://api-1:8300")])
+    found = discovery.complete_hosts(settings, [answer("https://api-1:8300")], HOSTVARS)
     context = start(nodes=[], hosts=found.hosts)
     context.save({"stopped": context.nodes})
     return context
@@ -121,7 +122,7 @@ def test_the_later_steps_have_the_address_and_the_unit(settings, interrupted):
 
 
 def test_a_resumed_run_recalls_a_server_that_it_has_stopped(settings, interrupted):
-    assert discovery.complete_hosts(settings, [answer(None)]).hosts == interrupted.settings.hosts
+    assert discovery.complete_hosts(settings, [answer(None)], HOSTVARS).hosts == interrupted.settings.hosts
 
 
 def test_another_host_with_the_same_name_does_not_get_the_recalled_address(settings, interrupted):

@@ -56,11 +56,12 @@ def list_hosts_to_ask(settings: Settings) -> list[str]:
     return [host.name for host in settings.hosts if not host.url]
 
 
-def complete_hosts(settings: Settings, answers: Sequence[Mapping[str, Any]]) -> Settings:
+def complete_hosts(settings: Settings, answers: Sequence[Mapping[str, Any]], hostvars: Mapping[str, Any]) -> Settings:
     """Return the settings with an address for each host.
 
     Args:
         answers: results of the module vault_protection_host_info, each with its host in ``item``.
+        hostvars: the variables of each host in the inventory.
 
     Raises:
         RecoveryError: the address of a host cannot be found.
@@ -77,7 +78,9 @@ def complete_hosts(settings: Settings, answers: Sequence[Mapping[str, Any]]) -> 
         earlier = interrupted.get(host.name)
         if earlier and report.owns(earlier.url):
             return host._replace(url=earlier.url, unit=report.unit or earlier.unit)
-        urls = [url for url in _list_candidates(host, report) if url not in shared]
+        ssh_host = str(hostvars[host.name].get("ansible_host") or "")
+        names = [host.name, ssh_host, report.hostname]
+        urls = [url for url in _list_candidates(report, names) if url not in shared]
         return host._replace(url=_choose(settings, host, report, urls), unit=report.unit)
 
     hosts = [complete(host) if host.name in reports else host for host in settings.hosts]
@@ -109,7 +112,7 @@ def _read_interrupted_hosts(directory: Path) -> dict[str, Host]:
     return hosts
 
 
-def _list_candidates(host: Host, report: Report) -> list[str]:
+def _list_candidates(report: Report, names: Sequence[str]) -> list[str]:
     """Return the address that the server advertises, and then the names of its host."""
     urls = []
     ports = [_DEFAULT_PORT]
@@ -120,7 +123,7 @@ def _list_candidates(host: Host, report: Report) -> list[str]:
         if report.api_addr and "{{" not in report.api_addr and not has_credentials(report.api_addr):
             urls.append(report.api_addr)
     scheme = "http" if report.api_addr.startswith("http://") else "https"
-    for name in filter(None, (host.name, host.ssh_host, report.hostname)):
+    for name in filter(None, names):
         bracketed = f"[{name}]" if ":" in name else name
         urls += [f"{scheme}://{bracketed}:{port}" for port in ports]
     return list(dict.fromkeys(urls))

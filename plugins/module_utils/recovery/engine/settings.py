@@ -28,8 +28,8 @@ AUTH_OPTIONS = (
 class Host(NamedTuple):
     """An inventory host, with its variables vault_api_addr, vault_product and vault_quorum_node_id.
 
-    `transit_url` is the address of its transit seal. `site` is ``a`` or ``b`` in a failover. `ssh_host` is its
-    ansible_host. `unit` is the systemd unit of its server, if discovery.py has found it.
+    `transit_url` is the address of its transit seal. `site` is ``a`` or ``b`` in a failover.
+    `unit` is the systemd unit of its server, if discovery.py has found it.
     """
 
     name: str
@@ -38,7 +38,6 @@ class Host(NamedTuple):
     transit_url: str = ""
     node_id: str = ""
     site: str = ""
-    ssh_host: str = ""
     unit: str = ""
 
 
