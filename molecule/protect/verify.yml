@@ -42,7 +42,6 @@
         answers:
           key shares: "{{ lab_estate.shares | join(' ') }}"
           token: "{{ lab_estate.token }}"
-      when: lab_extra
 
     - name: Verify that the recovery has locked the store, and has controlled the servers through their own unit
       ansible.builtin.assert:
