@@ -42,7 +42,9 @@ DIAGNOSIS = {
 
 
 def find(start):
-    """Return the one command of the manual that begins like this. Several pages may have it."""
+    """Return the one command of the manual that is this one, or else begins like it. Several pages may have it."""
+    if start in MANUAL:
+        return start
     [text] = {text for text in MANUAL if text.startswith(start)}
     return text
 
@@ -257,7 +259,8 @@ def test_the_deletion_of_a_simulated_kms_key_is_canceled(lab, shell):
     shell.env |= {**lab.moto.environment, "PYTHONPATH": str(binary(AWS_CLI).parents[1])}
     aws = 'aws() { python -m awscli --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }; '
     shell.run(f"{aws} aws kms schedule-key-deletion --key-id KEY_ID", key)
-    describe, *repairs = (aws + text for text in MANUAL if text.startswith("aws "))
+    describe = f"{aws} aws kms describe-key --key-id KEY_ID --query KeyMetadata.KeyState"
+    repairs = [aws + text for text in MANUAL if text.startswith("aws ")]
     states = [json.loads(shell.run(describe, key))]
     for repair in repairs:
         shell.run(repair, key)
