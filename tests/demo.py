@@ -16,7 +16,7 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.charts import duration
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import names
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import own_objects
 from lab import Lab, LabError
 from lab.binaries import server
 from lab.cache import cache_directory
@@ -79,7 +79,7 @@ class Operator:
 
     def run_agent(self) -> None:
         """Take one snapshot with the real agent, and with the login that protect_vault has created for it."""
-        admin, role = self._cluster.client(), names.get_role_path(names.SNAPSHOT)
+        admin, role = self._cluster.client(), own_objects.get_role_path(own_objects.SNAPSHOT)
         credentials = self._home / "credentials"
         credentials.mkdir(mode=0o700)
         write_private(credentials / "vault", admin.write(f"{role}/secret-id")["data"]["secret_id"].encode())
@@ -89,7 +89,7 @@ class Operator:
                 "url": self._cluster.leader().address,
                 "ca_cert": str(self._cluster.ca_file),
                 "auth_method": "approle",
-                "mount_point": names.AUTH_MOUNT,
+                "mount_point": own_objects.AUTH_MOUNT,
                 "role_id": admin.read(f"{role}/role-id")["data"]["role_id"],
                 "secret_id_credential": "vault",
             },
@@ -106,7 +106,7 @@ class Operator:
             ],
             "state_directory": str(self._home / "state"),
             "metrics_file": None,
-            "recovery_role": names.get_role_path(names.RECOVERY),
+            "recovery_role": own_objects.get_role_path(own_objects.RECOVERY),
         }
         write_private(self._home / "snapshot.json", json.dumps(config).encode())
         zipapp.write(self._home / "custodes", zipapp.build(sys.executable, compiled=False))

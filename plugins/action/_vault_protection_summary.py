@@ -16,12 +16,12 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_assessment_report import show
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, VaultCipher, build_request
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.schedule import read_rpo
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import Results, summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection

@@ -11,8 +11,8 @@ from typing import Any
 
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import assessment_report as report
 
 SPEC: dict[str, dict[str, Any]] = {
     "assessment": {"type": "dict", "required": True},

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write a recovery kit on the controller. The decisions are in module_utils/protection/kit.py."""
+"""Write a recovery kit on the controller. The decisions are in module_utils/kit/directory.py."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from ansible.plugins.action import ActionBase
 from ansible.template import Templar, trust_as_template
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit import write_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import (
     HOST_VARIABLES,
     Request,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 
 SPEC: dict[str, dict[str, Any]] = {

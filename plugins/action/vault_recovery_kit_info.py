@@ -14,13 +14,13 @@ from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import kit_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit import open_kit, resolve_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit import secrets as kit_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import (
     INVENTORY,
     PUBLIC_VARIABLES,
     VARIABLES,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import open_kit, resolve_files
 
 SPEC: dict[str, dict[str, Any]] = {
     "path": {"type": "str", "required": True},

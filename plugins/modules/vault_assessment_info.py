@@ -75,11 +75,11 @@ assessment:
 
 import os
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 
 

@@ -4,7 +4,7 @@
 """Build an estate, assess it, cause the disaster of each row that survives or fails, and compare."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
 from lab.binaries import server
 from lab.disasters import start_worlds

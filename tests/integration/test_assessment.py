@@ -9,9 +9,9 @@ import subprocess
 from dataclasses import replace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_fixes import PLACEHOLDER
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fixes import PLACEHOLDER
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from lab.binaries import server

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import pki_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
@@ -33,9 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection im
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_login import AgentLogin
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import inspect_host
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.names import CANARY, MARK
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import (
     Host,
     find_nodes,
@@ -51,6 +50,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_peers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.listing import list_keys
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import CANARY, MARK
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
 from lab.binaries import server

@@ -17,6 +17,8 @@ from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta, timezone
 from unittest import mock
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
@@ -24,10 +26,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline impor
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import download, restored_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access, names
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import own_objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 
@@ -39,7 +40,7 @@ from .quorum import QuorumRecovery
 from .recovery import Recovery
 from .restored import node_options
 
-ROLE = names.get_role_path(names.RECOVERY)
+ROLE = own_objects.get_role_path(own_objects.RECOVERY)
 ANY_AGE = 10**9
 _numbers = itertools.count()
 
@@ -156,10 +157,10 @@ class World:
         admin = VaultClient(self.connection, self.origin.root_token).for_leader()
         for change in access.plan_objects(admin, ROLE):
             access.apply(admin, change)
-        self.login = access.issue_login(admin, names.RECOVERY)
+        self.login = access.issue_login(admin, own_objects.RECOVERY)
         vault = {"url": admin.connection.url, "ca_cert": str(self.cluster.ca_file), "proxies": {}}
         self._backup = {
-            "vault": {**vault, **access.issue_login(admin, names.SNAPSHOT)},
+            "vault": {**vault, **access.issue_login(admin, own_objects.SNAPSHOT)},
             "destinations": [self.store],
             "state_directory": str(self.directory / "state"),
             "recovery_role": ROLE,
@@ -245,7 +246,7 @@ class World:
         except LabError:
             assert self.transit, "Only a node without its transit cluster does not start."
             return False
-        canary = names.CANARY if self.login else self.origin.seed.canary
+        canary = own_objects.CANARY if self.login else self.origin.seed.canary
         directory = self.directory / f"run-{next(_numbers)}"
         recovery = Recovery.of(self.origin, directory, snapshot="latest", store=store, auth=auth, canaries=[canary])
         # The operator keeps the configuration of the nodes, so that this setting is true.

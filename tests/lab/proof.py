@@ -15,8 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import prove
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.names import CANARY
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import CANARY
 
 from .binaries import binary
 from .disasters import World

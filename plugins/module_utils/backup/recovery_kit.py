@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write the variables of a recovery from the configuration of the backup. protection/kit.py writes a complete kit."""
+"""Write the variables of a recovery from the configuration of the backup. kit/directory.py writes a complete kit."""
 
 from __future__ import annotations
 

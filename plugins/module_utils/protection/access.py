@@ -19,9 +19,19 @@ from ..vault import approle, auth, pki_mounts, voters
 from ..vault.client import VaultClient
 from ..vault.listing import list_keys
 from ..vault.operator import find_missing_permissions
+from ..vault.own_objects import (
+    AUTH_MOUNT,
+    CANARY,
+    KV_MOUNT,
+    MARK,
+    RECOVERY,
+    RESTORE_TEST,
+    ROLES,
+    SNAPSHOT,
+    get_policy_name,
+)
+from ..vault.own_objects import get_role_path as role_path
 from ..vault.survey import Survey
-from .names import AUTH_MOUNT, CANARY, KV_MOUNT, MARK, RECOVERY, RESTORE_TEST, ROLES, SNAPSHOT, get_policy_name
-from .names import get_role_path as role_path
 
 Login = dict[str, str]
 Rules = dict[str, str]

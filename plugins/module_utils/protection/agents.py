@@ -12,13 +12,14 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import ProtectionError
+from ..kit.content import read_certificates
 from ..node.agent_jobs import SECRET_ID
+from ..stores.credentials import CREDENTIALS
 from ..stores.options import parse_stores
+from ..vault.own_objects import AUTH_MOUNT, CANARY, RECOVERY, SNAPSHOT, get_policy_name, get_role_path
 from . import agent_settings, restore_test_settings, storage
 from .access import Login
 from .host import ADDED_STORES, list_credentials
-from .kit_content import read_certificates
-from .names import AUTH_MOUNT, CANARY, RECOVERY, SNAPSHOT, get_policy_name, get_role_path
 from .nodes import Host
 from .storage import Options
 
@@ -77,7 +78,7 @@ def convert_store(store: Options, installed: Options, files: dict[str, str], sec
     if options.get("ca_cert"):
         path = f"/etc/custodes/{storage.get_short_name(store)}-ca.pem"
         files[path], options["ca_cert"] = read_certificates(Path(options["ca_cert"])).decode(), path
-    kept = {key: one for key, one in installed.items() if key.removesuffix("_credential") not in storage.CREDENTIALS}
+    kept = {key: one for key, one in installed.items() if key.removesuffix("_credential") not in CREDENTIALS}
     return {**kept, **options}
 
 

@@ -13,9 +13,10 @@ from typing import Any, cast
 
 from ..base.errors import ProtectionError, RefusedError, S3Error, StoreError
 from ..stores import open_store
+from ..stores.credentials import has_credentials
 from ..stores.s3_client import Bucket
 from ..stores.sdk import SdkStore
-from .storage import Options, get_label, has_credentials
+from .storage import Options, get_label
 
 _PART = {"Body": b"check", "ContentMD5": "C6RDnumkbZ2fFMYPiPRfhw=="}
 """A bucket with a default object lock refuses a part without a checksum."""

@@ -13,12 +13,12 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ..base.errors import ProtectionError
+from ..kit.content import read_certificates
 from ..stores.options import parse_stores
 from ..vault.connection import Connection
+from ..vault.own_objects import RECOVERY, get_role_path
 from . import storage
 from .access import Login
-from .kit_content import read_certificates
-from .names import RECOVERY, get_role_path
 from .storage import Options
 
 NAME = "vault-snapshot"

@@ -10,11 +10,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any, TypedDict, cast
 
 from ..stores.options import parse_stores
+from ..vault.own_objects import RESTORE_TEST
 from ..vault.seal import METADATA_SERVICE
 from ..vault.sites import SiteRecord
 from . import access, agents, restore_test_settings
 from .agent_settings import Agent
-from .names import RESTORE_TEST
 from .nodes import Host
 from .observation import Cluster
 from .placement import Place, find_tester_obstacle

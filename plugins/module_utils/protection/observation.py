@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime, timezone
 from typing import Any, TypeVar
 
+from ..assessment.cluster import read_present_keys
 from ..backup.escrows import Escrow, Fit, find_best, list_escrows, locate_escrow
 from ..backup.history import EMPTY, History, read_history
 from ..backup.schedule import read_rpo
@@ -21,10 +22,9 @@ from ..vault import auth
 from ..vault.client import VaultClient
 from ..vault.failures import check_raft
 from ..vault.health import NodeHealth, read_health, read_peers
+from ..vault.own_objects import RECOVERY, RESTORE_TEST, SNAPSHOT
 from . import access, storage
-from .assessment_cluster import read_present_keys
 from .host import Server
-from .names import RECOVERY, RESTORE_TEST, SNAPSHOT
 from .nodes import find_nodes, read_members
 from .site import Site
 from .storage import Options

@@ -10,11 +10,12 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Any
 
+from ..assessment.fixes import format_span
 from ..backup.escrows import Fit
 from ..backup.schedule import HOUR, get_interval, read_rpo
+from ..stores.credentials import has_credentials
 from . import access, agents, storage
 from .agent_settings import to_bool
-from .assessment_fixes import format_span
 from .nodes import Host
 from .observation import Cluster, Protection
 from .placement import Place, Placement
@@ -212,7 +213,7 @@ class Plan:
                 "Nobody is notified if the backups stop, unless your Prometheus has this collection's alert rules. "
                 "Run this playbook again, and enter a heartbeat URL."
             )
-        if storage.has_credentials(self.answers.stores[0]) and not self.answers.kit_key:
+        if has_credentials(self.answers.stores[0]) and not self.answers.kit_key:
             yield (
                 "The kit has the agent's key, which can also write and delete snapshots. To give it a key that only "
                 "reads, run this playbook with -e vault_kit_store_credentials=ask."

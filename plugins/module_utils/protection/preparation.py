@@ -12,13 +12,13 @@ from contextlib import suppress
 from dataclasses import replace
 
 from ..base.errors import ProtectionError, VaultError
+from ..kit.content import Content, Request
 from ..vault import approle
 from ..vault.client import VaultClient
+from ..vault.own_objects import AUTH_MOUNT, CANARY, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from ..vault.products import OPENBAO
 from . import access, agents, cronjob, proof, storage
 from .host_plans import HostPlanner, ask_test_node, describe_host_proof, describe_seal, list_servers
-from .kit_content import Content, Request
-from .names import AUTH_MOUNT, CANARY, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from .observation import (
     LOGINS,
     Cluster,

@@ -21,9 +21,9 @@ from ..offline.node_options import NodeOptions
 from ..offline.workspace import get_default_directory, temporary_directory
 from ..stores import open_store
 from ..stores.base import MANIFEST_SUFFIX, get_restore_test_name
+from ..vault.own_objects import AUTH_MOUNT, CANARY
 from ..vault.products import OPENBAO
 from .host import Facts
-from .names import AUTH_MOUNT, CANARY
 
 
 class Node(Protocol):

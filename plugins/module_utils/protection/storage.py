@@ -12,19 +12,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
 from ..base.errors import ProtectionError
+from ..stores.credentials import CREDENTIALS, has_credentials
 from ..stores.options import BACKUP_OPTIONS
 from ..stores.s3_client import format_label
 
 Options = dict[str, Any]
-
-QUESTIONS = {"s3": ("access_key", "secret_key"), "gcs": ("service_account_key",), "azure": ("sas_token",)}
-"""The credentials to ask for, by type of store."""
-CREDENTIALS = (
-    *(name for names in QUESTIONS.values() for name in names),
-    "session_token",
-    "access_token",
-    "account_key",
-)
 
 _HIDDEN_FROM_SERVICE = r"/(home|root|tmp|var/tmp|run/user)(/|$)"
 _RECOVERY_IGNORES = {*BACKUP_OPTIONS, "max_mib_per_second", "object_lock_mode", "object_lock_days", "age_identity"}
@@ -45,16 +37,6 @@ def find_same(store: Mapping[str, Any], others: Sequence[Options]) -> Optional[O
         if get_label(other) == get_label(store) and store.get("endpoint_url", endpoint) == endpoint:
             return other
     return None
-
-
-def has_credentials(store: Mapping[str, Any]) -> bool:
-    """Return whether the options have credentials, so that the controller acts as the nodes do."""
-    return any(map(store.get, CREDENTIALS))
-
-
-def drop_credentials(store: Mapping[str, Any]) -> Options:
-    """Return the options without credentials."""
-    return {name: value for name, value in store.items() if name not in CREDENTIALS}
 
 
 def merge(known: Mapping[str, Any], given: Mapping[str, Any]) -> Options:

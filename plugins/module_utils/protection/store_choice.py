@@ -12,6 +12,7 @@ from typing import Any
 from ..base.errors import ProtectionError, RefusedError, S3Error, StoreError
 from ..base.secret_values import clean_secrets
 from ..stores import open_store
+from ..stores.credentials import CREDENTIALS, QUESTIONS, drop_credentials, has_credentials
 from ..stores.options import REQUIRED, parse_stores
 from . import agents, buckets, storage
 from .observation import Cluster
@@ -39,10 +40,10 @@ class StoreChoice:
                 open_store(given)
             known = self._list_known(given)
             store = reduce(storage.merge, [*known, given])
-            has_own_credentials = storage.has_credentials(given)
+            has_own_credentials = has_credentials(given)
             if store["type"] != "filesystem" and not (is_given and has_own_credentials):
                 store = self._add_credentials(store, is_known=bool(known) or has_own_credentials)
-            self._interview.secrets += [store.get(name) for name in storage.CREDENTIALS]
+            self._interview.secrets += [store.get(name) for name in CREDENTIALS]
             if not storage.find_same(store, stores):
                 stores.append(store)
         return sorted(stores, key=lambda store: store["type"] == "filesystem")
@@ -63,7 +64,7 @@ class StoreChoice:
     def _list_in_kit(self) -> list[Options]:
         kit = self._kit
         stores = parse_stores(kit.get("vault_protect_store") or kit.get("vault_recovery_store"), "the store of the kit")
-        return [storage.drop_credentials(stores[0]), *stores[1:]] if kit.get(KIT_KEY) else stores
+        return [drop_credentials(stores[0]), *stores[1:]] if kit.get(KIT_KEY) else stores
 
     def _list_known(self, given: Options) -> list[Options]:
         """Return the options that the kit, the agents and the user's variables have for a store. The last ones win."""
@@ -72,7 +73,7 @@ class StoreChoice:
         own = [agents.resolve(host, store) for host in hosts for store in agents.list_own_stores(host)]
         on_hosts = [storage.find_same(given, stores) for stores in (installed, own)]
         in_kit = storage.find_same(given, self._list_in_kit())
-        if in_kit and self._kit.get(KIT_KEY) and not any(on_hosts) and not storage.has_credentials(in_kit):
+        if in_kit and self._kit.get(KIT_KEY) and not any(on_hosts) and not has_credentials(in_kit):
             # Nobody has the key that writes, so the user is asked for it.
             return []
         return [*([in_kit] if in_kit else []), *(storage.for_controller(store) for store in on_hosts if store)]
@@ -80,7 +81,7 @@ class StoreChoice:
     def _add_credentials(self, store: Options, *, is_known: bool) -> Options:
         answer = self._site.settings.get(_CREDENTIALS)
         if answer == "role":
-            return storage.drop_credentials(store)
+            return drop_credentials(store)
         if answer == "ask" or not (answer or is_known):
             return self._ask_credentials(store)
         if answer:
@@ -88,11 +89,11 @@ class StoreChoice:
         return storage.merge(store, clean_secrets(answer or {}))
 
     def _ask_credentials(self, store: Options) -> Options:
-        names = storage.QUESTIONS.get(store["type"], ())
+        names = QUESTIONS.get(store["type"], ())
         variable = f"{_CREDENTIALS} to {{{', '.join(f'{name}: ...' for name in names)}}}, or to the word role"
         subject = f"for {storage.get_label(store)}"
         answers = self._interview.ask_for(names, subject, "the nodes have their own role", variable)
-        return {**storage.drop_credentials(store), **clean_secrets(answers)}
+        return {**drop_credentials(store), **clean_secrets(answers)}
 
     def check(self, store: Options, cluster: Cluster) -> Options:
         """Return a store with the options that its service needs. Raises CustodesError."""
@@ -117,7 +118,7 @@ class StoreChoice:
         else:
             buckets.check_lock(store)
         opened = open_store(store)
-        if storage.has_credentials(store):
+        if has_credentials(store):
             opened.list_snapshots()
         return store
 
@@ -135,7 +136,7 @@ class StoreChoice:
         if store["type"] == "filesystem":
             return {}
         if given == "ask":
-            names, subject = storage.QUESTIONS[store["type"]], f"with which the kit reads {storage.get_label(store)}"
+            names, subject = QUESTIONS[store["type"]], f"with which the kit reads {storage.get_label(store)}"
             given = self._interview.ask_for(names, subject, "the kit may have the agent's key", KIT_KEY)
         if given is None and storage.find_same(store, self._list_in_kit()[:1]):
             given = self._kit.get(KIT_KEY)
@@ -152,5 +153,5 @@ class StoreChoice:
 
 
 def _check_credentials(value: object, store: Options, requirement: str) -> None:
-    if not (isinstance(value, Mapping) and set(value) <= set(storage.CREDENTIALS)):
-        raise ProtectionError(f"{requirement} with {' and '.join(storage.QUESTIONS.get(store['type'], ()))}.")
+    if not (isinstance(value, Mapping) and set(value) <= set(CREDENTIALS)):
+        raise ProtectionError(f"{requirement} with {' and '.join(QUESTIONS.get(store['type'], ()))}.")

@@ -4,10 +4,10 @@
 """Test what protect_vault does on each host of two sites, and what the assessment concludes from their states."""
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Staged, Unknown
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.sites import describe_sites
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Staged, Unknown
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_sites import describe_sites
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth

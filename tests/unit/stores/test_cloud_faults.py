@@ -12,9 +12,9 @@ from contextlib import nullcontext
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Backups, Snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.locks import observe_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError, StoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import Backups, Snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_locks import observe_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.buckets import check_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.sdk import Properties

@@ -9,8 +9,8 @@ import shlex
 from collections.abc import Iterator
 
 from ..base.redaction import hide_url
-from .kit_content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content
-from .storage import has_credentials
+from ..stores.credentials import has_credentials
+from .content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content
 
 _COPY = f"collections/{COLLECTION}"
 _PAGE = """\

@@ -10,8 +10,8 @@ from dataclasses import replace
 from ..backup.last_proof import LastProof, identify_keys
 from ..base.times import parse_time
 from ..offline.proof.checks import ESCROW, FAILED, LOGIN, PROVEN, RESTORE, SECRET, SHARES, TITLES
-from .assessment_estate import SURVIVES, UNKNOWN, Estate, Verdict
-from .assessment_facts import Unknown
+from .estate import SURVIVES, UNKNOWN, Estate, Verdict
+from .facts import Unknown
 
 _CHECKS = {
     "site_lost": (RESTORE, LOGIN),

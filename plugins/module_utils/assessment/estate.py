@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from ..backup.schedule import DEFAULT_RPO
-from .assessment_facts import Backups, Cluster, Regions, Snapshot, Standby, Unknown
-from .assessment_fixes import Fixes
-from .assessment_places import Places
+from .facts import Backups, Cluster, Regions, Snapshot, Standby, Unknown
+from .fixes import Fixes
+from .places import Places
 
 SURVIVES, UNKNOWN, FAILS = VERDICTS = ("survives", "unknown", "fails")
 """From the best to the worst."""

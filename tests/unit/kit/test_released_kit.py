@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import COLLECTION, Request
-from unit.protection.test_kit import CERTIFICATE, Cipher, path, plant, read_all, source  # noqa: F401
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit import directory as kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import COLLECTION, Request
+from unit.kit.test_kit import CERTIFICATE, Cipher, path, plant, read_all, source  # noqa: F401
 
 RELEASED = Path(__file__).parents[2] / "released"
 VARIABLES = {

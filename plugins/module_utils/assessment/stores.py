@@ -31,8 +31,8 @@ from ..stores.base import Store
 from ..stores.encrypted import FIELD
 from ..stores.options import parse_store
 from ..stores.s3_client import Bucket
-from .assessment_facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
-from .assessment_locks import observe_lock
+from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
+from .locks import observe_lock
 
 MAX_DOWNLOAD = 256 * 2**20
 """Size in bytes of the largest snapshot to verify. The limit keeps an assessment within seconds."""

@@ -14,7 +14,7 @@ from ..base.durations import parse_duration
 from ..base.errors import VaultError
 from ..base.untrusted import sanitize
 from ..vault.health import PERMANENT_NON_VOTERS
-from .assessment_facts import Elector, Follower, Unknown, Voters
+from .facts import Elector, Follower, Unknown, Voters
 
 AUTOPILOT = "sys/storage/raft/autopilot/state"
 _NO_INDEX = Unknown("Autopilot reports no Raft index.")

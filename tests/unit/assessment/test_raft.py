@@ -6,13 +6,13 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultUnreachableError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import (
     Elector,
     Unknown,
     Voters,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_raft import read_voters
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.raft import read_voters
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultUnreachableError
 
 LOST = VaultUnreachableError("No leader.")
 

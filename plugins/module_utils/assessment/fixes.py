@@ -15,8 +15,8 @@ from urllib.parse import quote
 
 from ..backup.escrows import locate_escrow
 from ..vault.products import OPENBAO
-from .assessment_facts import Backups, Cluster, Lock, Regions
-from .assessment_places import PORTABLE_SEALS, Places
+from .facts import Backups, Cluster, Lock, Regions
+from .places import PORTABLE_SEALS, Places
 
 COLLECTION = "custodes.security_dr"
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}

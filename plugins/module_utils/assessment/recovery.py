@@ -11,9 +11,9 @@ from ..base.times import format_time
 from ..recovery.restore.requirements import Check, Source, check_seal, check_version
 from ..snapshot.passport import Passport, have_other_nodes
 from ..vault.health import NodeHealth
-from .assessment_estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
-from .assessment_facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
-from .assessment_places import PORTABLE_SEALS
+from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
+from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
+from .places import PORTABLE_SEALS
 
 
 def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> Verdict:

@@ -20,8 +20,8 @@ from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, read_hosts
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_content import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit import directory as kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import (
     COLLECTION,
     ENTRY_POINTS,
     LOCK,
@@ -31,7 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.ki
     Request,
     read_collection,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.kit_secrets import SECRETS
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.secrets import SECRETS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import with_token
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 

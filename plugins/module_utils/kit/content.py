@@ -31,7 +31,7 @@ from ..base.text_files import decode_certificates, select_certificates
 from ..stores.options import parse_stores
 from ..vault.seal import PUBLIC_OPTIONS
 from ..vault.sites import GROUPS
-from . import kit_secrets
+from . import secrets as kit_secrets
 
 
 class EntryPoint(NamedTuple):

@@ -13,9 +13,9 @@ from typing import Any
 from ..base.files import new_file, write_json
 from ..base.page import Page
 from ..base.text import escape_line
-from .assessment_estate import FAILS, SOME, SURVIVES, UNKNOWN, VERDICTS, format_age
-from .assessment_fixes import PLACEHOLDER
-from .assessment_pki import CRL, ISSUER
+from .estate import FAILS, SOME, SURVIVES, UNKNOWN, VERDICTS, format_age
+from .fixes import PLACEHOLDER
+from .pki import CRL, ISSUER
 
 WIDTH = 100
 NAME = "vault-assessment"

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
 
-from .assessment_facts import Backups, Cluster, Regions, Unknown
+from .facts import Backups, Cluster, Regions, Unknown
 
 KEY_ARN = re.compile(r"arn:[\w-]+:kms:(?P<region>[a-z0-9-]+):(?P<account>[0-9]{12}):key/(?P<key>[\w-]+)")
 PORTABLE_SEALS = ("shamir", "static")

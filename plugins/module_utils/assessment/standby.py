@@ -11,8 +11,8 @@ from dataclasses import replace
 
 from ..backup.standby import MAX_LAG_SECONDS
 from ..vault.products import OPENBAO
-from .assessment_estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age, rank
-from .assessment_facts import Follower, Staged, Unknown
+from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age, rank
+from .facts import Follower, Staged, Unknown
 
 MAX_CONTACT = 60
 """A non-voter without a heartbeat for more seconds does not count, even if autopilot's own limit is wider."""

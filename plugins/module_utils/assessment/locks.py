@@ -14,8 +14,8 @@ from ..base.errors import FileError, S3Error
 from ..stores.base import Store
 from ..stores.s3_client import Bucket
 from ..stores.sdk import LOCK_MODES, SdkStore
-from .assessment_facts import Backups, Lock, Snapshot, Unknown
-from .assessment_places import KEY_ARN, is_aws
+from .facts import Backups, Lock, Snapshot, Unknown
+from .places import KEY_ARN, is_aws
 
 Response = Mapping[str, Any]
 

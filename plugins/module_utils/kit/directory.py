@@ -23,8 +23,8 @@ from ..base.errors import FileError
 from ..base.files import explain, new_file, read_json
 from ..base.formats import check_format
 from ..base.paths import make_directory, remove_tree
-from .kit_content import COLLECTION, PUBLIC_VARIABLES, UPDATE, VARIABLES, Content, Request, read_collection
-from .kit_page import format_page
+from .content import COLLECTION, PUBLIC_VARIABLES, UPDATE, VARIABLES, Content, Request, read_collection
+from .page import format_page
 
 FORMAT = 2
 """In format 1, VARIABLES has all variables, and PUBLIC_VARIABLES does not exist."""

@@ -9,16 +9,9 @@ from dataclasses import replace
 
 import pytest
 from ansible.parsing.splitter import parse_kv
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_deadlines import (
-    CrlDeadline,
-    Deadlines,
-    IssuerDeadline,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import assessment_report as report
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment import conclude
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_estate import Estate
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import report
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.estate import Estate
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import (
     Backups,
     Certificate,
     Cluster,
@@ -35,7 +28,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.as
     Unknown,
     Voters,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_fixes import Fixes
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fixes import Fixes
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_deadlines import (
+    CrlDeadline,
+    Deadlines,
+    IssuerDeadline,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import get_passport
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_store
 

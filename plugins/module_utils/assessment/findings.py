@@ -10,11 +10,11 @@ from collections.abc import Iterator
 
 from ..base.times import format_time
 from ..vault.products import OPENBAO, RESTORE_ADVISORIES, VAULT, find_restore_fix, parse_version
-from .assessment_estate import FAILS, SURVIVES, Estate, Finding
-from .assessment_facts import Certificate, Elector, Snapshot, Unknown
-from .assessment_pki import check_pki
-from .assessment_places import KEY_ARN
-from .assessment_standby import judge_standby
+from .estate import FAILS, SURVIVES, Estate, Finding
+from .facts import Certificate, Elector, Snapshot, Unknown
+from .pki import check_pki
+from .places import KEY_ARN
+from .standby import judge_standby
 
 EXPIRY_WARNING = 30 * 86400
 """A certificate is reported this long before it expires, but only in the last third of its lifetime."""

@@ -8,18 +8,19 @@ import json
 from datetime import datetime, timezone
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import assessment_locks, assessment_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.assessment_facts import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import locks as assessment_locks
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import stores as assessment_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import (
     Backups,
     Lock,
     NoSnapshot,
     Unknown,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, write_manifest
 from lab import archives
-from unit.protection.test_assessment import BUCKET, CLUSTER, KEY, NOW, OWN_SERVER
+from unit.assessment.test_assessment import BUCKET, CLUSTER, KEY, NOW, OWN_SERVER
 
 
 def observe(directory):

@@ -19,7 +19,7 @@ from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.health import NodeHealth, read_health
 from ..vault.sites import STAGE_DIRECTORY, get_other, must_stay_stopped
-from .assessment_facts import Staged, Standby, Unknown
+from .facts import Staged, Standby, Unknown
 
 _TIMEOUT = 3
 

@@ -12,14 +12,14 @@ from typing import Any
 
 from ..base.times import format_utc
 from ..vault.connection import Connection
-from . import assessment_disasters as disasters
-from .assessment_cluster import observe_cluster
-from .assessment_estate import Estate, Verdict
-from .assessment_facts import Regions
-from .assessment_findings import list_findings
-from .assessment_proof import add_proof
-from .assessment_sites import observe_sites
-from .assessment_stores import observe_stores
+from . import disasters
+from .cluster import observe_cluster
+from .estate import Estate, Verdict
+from .facts import Regions
+from .findings import list_findings
+from .proof import add_proof
+from .sites import observe_sites
+from .stores import observe_stores
 
 FORMAT = 1
 DISASTERS = (

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping
 from ..base.errors import VaultError, VaultPermissionError
 from ..base.times import format_time
 from ..pki.vault_deadlines import PERMITS, REFUSES, TRUNCATES, CrlDeadline, IssuerDeadline
-from .assessment_estate import Estate, Finding
-from .assessment_facts import Unknown
+from .estate import Estate, Finding
+from .facts import Unknown
 
 ISSUER, CRL = "pki_issuer_expires", "pki_crl_expires"
 WARNING = 30 * 86400

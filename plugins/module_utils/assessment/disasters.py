@@ -13,12 +13,12 @@ from ..base.times import format_time
 from ..offline.node_options import SEAL_TYPES
 from ..recovery.restore.risks import find_login_problem
 from ..snapshot.manifest import known_dependencies
-from .assessment_estate import ALL, FAILS, NONE, SURVIVES, UNKNOWN, Estate, Verdict, rank
-from .assessment_facts import Backups, Lock, Login, Snapshot, Unknown
-from .assessment_fixes import LOCK
-from .assessment_places import PORTABLE_SEALS
-from .assessment_recovery import describe_shares, get_seal, judge_restore, list_present_keys
-from .assessment_standby import judge_standby
+from .estate import ALL, FAILS, NONE, SURVIVES, UNKNOWN, Estate, Verdict, rank
+from .facts import Backups, Lock, Login, Snapshot, Unknown
+from .fixes import LOCK
+from .places import PORTABLE_SEALS
+from .recovery import describe_shares, get_seal, judge_restore, list_present_keys
+from .standby import judge_standby
 
 Judge = Callable[[Estate, Backups, Snapshot, Verdict], Verdict]
 """Returns the outcome of a disaster for one store. It gets the store's snapshot, and the outcome of its restore."""

@@ -32,18 +32,17 @@ from ..pki.endpoints import Endpoint, fetch_peer_chain
 from ..pki.vault_deadlines import read_deadlines
 from ..snapshot.archive import SnapshotReader
 from ..snapshot.passport import Passport
-from ..vault import auth, generate_root
+from ..vault import auth, generate_root, own_objects
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.health import NodeHealth, read_health
 from ..vault.login_refusals import find_token_refusal
 from ..vault.products import has_namespaces
 from ..vault.survey import Survey
-from . import names
-from .assessment_facts import Certificate, Cluster, Login, Mount, Unknown, Voters
-from .assessment_raft import AUTOPILOT, read_voters
+from .facts import Certificate, Cluster, Login, Mount, Unknown, Voters
+from .raft import AUTOPILOT, read_voters
 
-RECOVERY_ROLE = names.get_role_path(names.RECOVERY)
+RECOVERY_ROLE = own_objects.get_role_path(own_objects.RECOVERY)
 _FIRST_BYTE_SECONDS = 120.0
 _Fact = TypeVar("_Fact")
 
@@ -149,7 +148,9 @@ def _read_with_login(
 
     login_permission = f"list on {RECOVERY_ROLE}/secret-id, update on {RECOVERY_ROLE}/secret-id-accessor/lookup"
     mounts = read(_read_mounts, "read on sys/mounts, read on sys/auth")
-    lacks_mount = not isinstance(mounts, Unknown) and all(one.path != f"auth/{names.AUTH_MOUNT}/" for one in mounts)
+    lacks_mount = not isinstance(mounts, Unknown) and all(
+        one.path != f"auth/{own_objects.AUTH_MOUNT}/" for one in mounts
+    )
     if needs_keys and cluster.storage in ("", "raft"):
         cluster = replace(cluster, keys=read(lambda _survey: read_present_keys(client), f"read on {SNAPSHOT_API}"))
     read_pki = partial(read_deadlines, now=time.time(), has_namespaces=has_namespaces(cluster.product, cluster.version))

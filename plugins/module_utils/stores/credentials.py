@@ -1,0 +1,28 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Name the options of a store that are credentials."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+QUESTIONS = {"s3": ("access_key", "secret_key"), "gcs": ("service_account_key",), "azure": ("sas_token",)}
+"""The credentials to ask for, by type of store."""
+CREDENTIALS = (
+    *(name for names in QUESTIONS.values() for name in names),
+    "session_token",
+    "access_token",
+    "account_key",
+)
+
+
+def has_credentials(store: Mapping[str, Any]) -> bool:
+    """Return whether the options have credentials, so that the controller acts as the nodes do."""
+    return any(map(store.get, CREDENTIALS))
+
+
+def drop_credentials(store: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options without credentials."""
+    return {name: value for name, value in store.items() if name not in CREDENTIALS}
