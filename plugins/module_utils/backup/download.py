@@ -17,6 +17,7 @@ from ..base.files import explain, new_file
 from ..base.paths import make_directory
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
 from ..snapshot.manifest import Manifest, Origin, remove_stale_manifest, write_manifest
+from ..snapshot.names import format_cluster
 from ..stores.base import is_valid_name
 from ..vault.audit import read_declared_devices
 from ..vault.client import VaultClient
@@ -136,7 +137,7 @@ class Download:
 
 def file_name(origin: Origin, taken_at: datetime) -> str:
     """Return the snapshot's file name: the cluster name and a timestamp, so that names sort by time."""
-    cluster = "".join(c if c.isalnum() or c in "-_" else "-" for c in origin.cluster_name or "vault")
+    cluster = format_cluster(origin.cluster_name or "vault")
     return f"{cluster}-{taken_at.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.snap"
 
 

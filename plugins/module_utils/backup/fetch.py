@@ -133,6 +133,7 @@ class FetchResult:
         ignored: sentences that name the folders and files that were not considered.
         newer_foreign: the items of `rejected` that were passed over only because they have no manifest.
         alternatives: the copies that could have been chosen in its place, newest first. Empty for a request by name.
+        seal_type: the seal type that was requested. `alternatives` can have other types.
         tampering: warning that the copy is an earlier version of a deleted or overwritten snapshot.
     """
 
@@ -149,6 +150,7 @@ class FetchResult:
     ignored: list[str] = field(default_factory=list)
     newer_foreign: list[dict[str, str]] = field(default_factory=list)
     alternatives: list[Copy] = field(default_factory=list)
+    seal_type: str | None = None
     tampering: str = ""
 
     def to_dict(self) -> ChosenSnapshot:
@@ -336,11 +338,11 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
 def _note_alternatives(
     fetched: FetchResult, copies: Sequence[Copy], cutoff: datetime | None, seal_type: str | None
 ) -> None:
-    """Keep the copies that were not rejected. An operator who selects a seal type has said which cluster is meant."""
+    """Keep the copies that were not rejected."""
     rejected = {rejection["name"] for rejection in fetched.rejected}
     in_time = [copy for copy in copies if cutoff is None or copy.entry.taken_at <= cutoff]
-    if not seal_type:
-        fetched.alternatives = [copy for copy in in_time if copy.entry.name not in rejected]
+    fetched.seal_type = seal_type
+    fetched.alternatives = [copy for copy in in_time if copy.entry.name not in rejected]
 
 
 def _report_ignored(fetched: FetchResult, stores: Sequence[Store], inventory: Inventory) -> None:

@@ -51,7 +51,7 @@ DEPENDENCIES: Mapping[str, Any] = {
 class Manifest(TypedDict, total=False):
     """A manifest that passed `check_fields`. Any field can be missing or null, and unknown fields are kept.
 
-    Fields of the type ``object`` are not checked: read them with `get_passport` and `known_dependencies`.
+    Fields of the type ``object`` are not checked: read them with `get_passport`, `known_dependencies` and `identify`.
     """
 
     format: int | None
@@ -80,6 +80,8 @@ class Manifest(TypedDict, total=False):
     dependencies: object
     flagged: str | None
     escrow_of: dict[str, object] | None
+    former_names: object
+    copies: object
     recipients: object
     age: str
 

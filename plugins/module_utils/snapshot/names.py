@@ -79,6 +79,11 @@ def format_taken_at(time: datetime) -> str | None:
     return None if time == UNKNOWN_TIME else time.isoformat(timespec="seconds")
 
 
+def format_cluster(name: str) -> str:
+    """Return the name of a cluster as it appears in the name of a snapshot."""
+    return "".join(c if c.isalnum() or c in "-_" else "-" for c in name)
+
+
 def cluster_in_name(name: str) -> str | None:
     """Return the cluster part of a name that has the form of `download.file_name`, otherwise None."""
     match = _GENERATED.fullmatch(name)

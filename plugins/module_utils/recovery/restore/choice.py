@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ...backup.clusters import describe_other_cluster
+from ...backup.catalog import Copy
+from ...backup.clusters import Neighbors, Seen, add_passport, advise, describe_rivals
 from ...backup.fetch import FetchResult
 from ...backup.tampering import Fetch, fetch_despite_tampering
 from ...base.errors import MixedClustersError
@@ -21,6 +22,22 @@ def choose_in_stores(stores: Sequence[Store], candidates: int, fetch_from: Fetch
 
 def require_one_cluster(found: FetchResult, candidates: int) -> FetchResult:
     """Return the snapshot. Raises MixedClustersError if only its age sets it apart from one of another cluster."""
-    if problem := describe_other_cluster(found, candidates):
-        raise MixedClustersError(f"Cannot choose a snapshot: {problem}")
+    if not found.alternatives:
+        return found
+    chosen = Seen.of(found.copy, {**(found.manifest or {}), "passport": found.to_dict()["passport"]})
+    if not chosen.identity.cluster_id:
+        chosen = add_passport(chosen)
+    neighbors = Neighbors(chosen, found.alternatives, candidates, _list_rejected(found))
+    if rival := neighbors.find_rival(found.seal_type):
+        raise MixedClustersError(
+            f"Cannot choose a snapshot: {describe_rivals(chosen, rival)} Request the right one by its name or path "
+            f"(in a recovery: vault_recovery_snapshot). {advise(chosen.identity, rival.identity)}"
+        )
+    found.warnings += neighbors.describe_predecessor()
+    found.alternatives = [copy for copy in found.alternatives if not neighbors.line.is_named_like_copy(copy.entry.name)]
     return found
+
+
+def _list_rejected(found: FetchResult) -> list[Copy]:
+    names = {one["name"] for one in found.rejected}
+    return [Copy(found.copy.store, entry) for entry in found.copy.listing if entry.has_manifest and entry.name in names]
