@@ -59,7 +59,7 @@
         directories: >-
           {{ vault_store | default([]) | custodes.security_dr.stores('vault_store') | selectattr('type', 'eq', 'filesystem') | map(attribute='path') }}
       become: true
-      register: __vault_protect_inspection
+      register: __vault_snapshot_inspection
       # The result has secrets. The next task reports a failure.
       no_log: true
       ignore_errors: true
@@ -69,7 +69,7 @@
     - name: Check everything, ask the questions, and create the canary and the logins
       custodes.security_dr.vault_protection:
         step: prepare
-        options: "{{ __vault_protect_hosts | combine(dict(facts='__vault_protect_inspection', extra=__vault_protect_extra, sites=__vault_protect_sites)) }}"
+        options: "{{ __vault_protect_hosts | combine(dict(facts='__vault_snapshot_inspection', extra=__vault_protect_extra, sites=__vault_protect_sites)) }}"
       vars:
         # Only -e overrides this variable of the task.
         vault_snapshot_destinations: null
@@ -94,9 +94,7 @@
   become: true
   vars:
     __vault_protect_plan: "{{ hostvars['localhost'].__vault_protect_prepared | default({}) }}"
-  module_defaults:
-    custodes.security_dr._vault_agent_step:
-      results: __vault_protect
+    __vault_protect_host_plan: "{{ __vault_protect_plan.hosts[inventory_hostname] }}"
   tasks:
     - name: Change the agents, and roll back all of them if one fails
       block:
@@ -105,13 +103,13 @@
             name: custodes.security_dr.vault_snapshot
             tasks_from: python.yml
           vars:
-            __vault_snapshot_optional_is_needed: "{{ __vault_protect_plan.hosts[inventory_hostname].needs_optional }}"
-          when: __vault_protect_plan.hosts[inventory_hostname].uses_pip is defined
+            __vault_snapshot_optional_is_needed: "{{ __vault_protect_host_plan.packages.needs_optional }}"
+          when: __vault_protect_host_plan.packages.uses_pip
 
         - name: Create the login of each agent
           custodes.security_dr._vault_agent_step:
             step: grant
-          register: __vault_protect_grant
+          register: __vault_snapshot_grant
           no_log: true
           # OpenBao rejects concurrent transactions on the same AppRole.
           throttle: 1
@@ -120,12 +118,12 @@
         - name: Install the agent, and take a snapshot that contains the logins
           custodes.security_dr._vault_agent_step:
             step: install
-          register: __vault_protect_install
+          register: __vault_snapshot_install
 
         - name: Restore the snapshot on a host, and make the escrow snapshot
           custodes.security_dr._vault_agent_step:
             step: verify
-          register: __vault_protect_verify
+          register: __vault_snapshot_verify
       rescue:
         - name: Restore the previous configuration of the agent
           custodes.security_dr._vault_agent_step:
@@ -151,7 +149,7 @@
             apply: {connection: local}
           vars:
             ansible_python_interpreter: "{{ ansible_playbook_python }}"
-          when: __vault_protect_prepared.cronjob | length > 0
+          when: __vault_protect_prepared.cronjob is not none
 
         - name: Restore the snapshot on the controller, if it needs key shares
           custodes.security_dr.vault_protection:
@@ -164,8 +162,11 @@
 
         - name: Write the recovery kit, and assess the cluster
           custodes.security_dr._vault_protection_summary:
-            results: __vault_protect
+            hosts: "{{ __vault_protect_prepared.hosts | list }}"
+            proof: "{{ __vault_protect_proof }}"
             directory: "{{ vault_assess_directory | default('.') }}"
             cluster_region: "{{ vault_assess_region | default(omit, true) }}"
             seal_region: "{{ vault_assess_seal_region | default(omit, true) }}"
             sites: "{{ __vault_sites | default(omit) }}"
+          vars:
+            __vault_protect_controller_plan: "{{ __vault_protect_prepared.controller }}"

@@ -36,11 +36,11 @@
 
     - name: Take a snapshot, and store it
       custodes.security_dr.vault_snapshot_backup:
-        stores: "{{ __vault_protect_prepared.stores }}"
+        stores: "{{ __vault_protect_prepared.controller.stores }}"
         state_directory: "{{ __vault_protect_state.path }}"
         recovery_role: "{{ __vault_protect_prepared.cronjob.variables.vault_snapshot_recovery_role | default(omit, true) }}"
       module_defaults:
-        group/custodes.security_dr.vault: "{{ __vault_protect_prepared.connection }}"
+        group/custodes.security_dr.vault: "{{ __vault_protect_prepared.controller.connection }}"
   always:
     - name: Remove the temporary directory of the backup
       ansible.builtin.file:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
+from dataclasses import asdict
 from functools import cached_property
 from typing import Any
 
@@ -27,11 +28,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection im
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_login import AgentLogin
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import Facts
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host_plans import HostPlan, choose_provers
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, Packages
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login, wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,
@@ -43,7 +45,6 @@ Result = dict[str, Any]
 
 SPEC: dict[str, dict[str, Any]] = {
     "step": {"type": "str", "required": True, "choices": ["check", "grant", "install", "verify", "roll_back"]},
-    "results": {"type": "str", "required": True},
 }
 _PLACEHOLDER = "new"
 """Stands for the parts of a login that does not exist yet."""
@@ -53,13 +54,12 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     """See the module of the same name for documentation."""
 
     _variables: dict[str, Any]
-    _results: str
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> Result:
         """Run the task."""
         super().run(tmp, task_vars)
         args = self.validate_argument_spec(argument_spec=SPEC)[1]
-        self._variables, self._results = task_vars or {}, args["results"]
+        self._variables = task_vars or {}
         steps = {
             "check": self._check,
             "grant": self._grant,
@@ -88,10 +88,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         packages = facts["python"]["packages"] if facts["python"] else {}
         prefers_controller = bool(packages) and "pip" not in packages
         source = wheels.Source(prefers_controller, self._task.check_mode, Display().warning)
-        return {"changed": False, **source.plan(variables, facts["python"], agent.settings.destinations)}
+        planned = source.plan(variables, facts["python"], agent.settings.destinations)
+        return {"changed": False, "packages": asdict(planned)}
 
     def _grant(self) -> Result:
-        if "snapshot" not in self._plan or not self._agent.settings.admin:
+        if not self._plan.has_agent or not self._agent.settings.admin:
             return {"changed": False}
         if not self._task.no_log:
             raise ProtectionError("Cannot run this step: its result has secrets. Set no_log: true.")
@@ -100,11 +101,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return {**granted._asdict(), "notes": list(login.iter_warnings(granted))}
 
     def _install(self) -> Result:
-        granted = to_plain(self._get_result("grant"))
+        granted = to_plain(self._get_result(Registered.GRANT))
         if "problem" in granted:
             return {"failed": True, "msg": granted["problem"]}
         plan, secret_id = self._plan, granted.get("secret_id")
-        with self._upload(plan.get("wheels")) as bundle:
+        with self._upload(plan.packages.wheels) as bundle:
             result = self._call("install", {**self._build_job(granted), **bundle})
         # Without an answer, the host may have the secret ID. The next run then destroys the unused one.
         if secret_id and "is_installed" in result:
@@ -113,51 +114,51 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                     login.settle(secret_id, is_installed=result["is_installed"])
             except ProtectionError as error:
                 result.update(failed=True, msg=f"{result.get('msg', '')} {self._hide(str(error))}".strip())
-        of_settings = self._agent.warnings if "snapshot" in plan else ()
+        of_settings = self._agent.warnings if plan.has_agent else ()
         for warning in (*of_settings, *granted.get("notes", ()), *result.pop("notes", ())):
             Display().warning(warning)
-        return {**result, "changed": bool(result.get("changed") or plan.get("lacks_packages"))}
+        return {**result, "changed": bool(result.get("changed") or plan.packages.are_missing)}
 
     def _build_job(self, granted: Mapping[str, Any]) -> Job:
         plan = self._plan
         python = self._read_own(("vault_snapshot_python",)).get("vault_snapshot_python", "/usr/bin/python3")
-        job: Job = {"python": python, "files": plan.get("files", {})}
-        if "site_record" in plan:
-            job["site_record"] = plan["site_record"]
-        if "restore_test" in plan:
+        job: Job = {"python": python, "files": plan.files}
+        if plan.site_record:
+            job["site_record"] = plan.site_record
+        if plan.restore_test:
             docs_url = self._read_own(("custodes_docs_url",)).get("custodes_docs_url", "")
             documentation = unit_documentation(docs_url, "backups")
-            job["restore_test"] = restore_test_settings.build_job(plan["restore_test"], documentation)
-        if "snapshot" in plan:
+            job["restore_test"] = restore_test_settings.build_job(plan.restore_test, documentation)
+        if plan.has_agent:
             # All hosts share the AppRole, but only the first one reports a change to it.
-            grants = (self._get_result("grant", host) for host in self._variables["ansible_play_hosts_all"])
+            grants = (self._get_result(Registered.GRANT, host) for host in self._variables["ansible_play_hosts_all"])
             job["snapshot"] = self._agent.build_job(
                 granted.get("role_id") or _PLACEHOLDER,
                 granted.get("secret_id") or self._facts["credentials"].get(SECRET_ID) or _PLACEHOLDER,
                 checks_login=self._agent.settings.lacks_login and not self._site_state["stopped"],
-                is_requested=plan.get("is_requested", False) or any(one.get("changed") for one in grants),
+                is_requested=plan.is_requested or any(one.get("changed") for one in grants),
             )
         return job
 
     def _verify(self) -> Result:
         plan, runs = self._plan, FirstRuns()
-        if plan.get("inspects_standby"):
+        if plan.inspects_standby:
             runs["inspects_standby"] = True
         if not self._task.check_mode:
-            if "snapshot" in plan and self._agent.has_sites and self._agent.settings.verify:
+            if plan.has_agent and self._agent.has_sites and self._agent.settings.verify:
                 runs["standby_service"] = f"custodes-standby{self._agent.settings.suffix}.service"
-            runs.update(self._plan_proof() if "restore_test" in plan else {})
+            runs.update(self._plan_proof(plan.restore_test) if plan.restore_test else {})
         return self._call("verify", {**runs, "host": self._host}) if runs else {"changed": False}
 
-    def _plan_proof(self) -> FirstRuns:
-        proof, runs = to_plain(self._get_result("prepared")["host_proof"]), FirstRuns()
-        obstacles = {host: self._get_result("install", host).get("sandbox_obstacle") for host in proof["provers"]}
-        provers = choose_provers(proof, obstacles)
-        if self._host in provers and (proof["needs_proof"] or self._get_result("install")["has_changed_test"]):
+    def _plan_proof(self, restore_test: Mapping[str, Any]) -> FirstRuns:
+        proof, runs = self._plan.proof, FirstRuns()
+        obstacles = {host: self._get_result(Registered.INSTALL, host).get("sandbox_obstacle") for host in proof.provers}
+        provers = proof.choose_provers(obstacles)
+        if self._host in provers and (proof.is_needed or self._get_result(Registered.INSTALL)["has_changed_test"]):
             runs["proves"] = True
-        if self._host in provers[:1] and proof["escrow"]:
-            runs["escrow"] = proof["escrow"]
-            runs["limits"] = restore_test_settings.describe_units(self._plan["restore_test"], "").limits
+        if self._host in provers[:1] and proof.escrow:
+            runs["escrow"] = proof.escrow
+            runs["limits"] = restore_test_settings.describe_units(restore_test, "").limits
         return runs
 
     def _roll_back(self) -> Result:
@@ -168,7 +169,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return dict(self._execute_module("custodes.security_dr._vault_agent_host", options, task_vars=self._variables))
 
     @contextmanager
-    def _upload(self, bundle: str | None) -> Iterator[Mapping[str, str]]:
+    def _upload(self, bundle: str) -> Iterator[Mapping[str, str]]:
         """Yield the part of the job that names the file on the host. It is too large for an option of a module."""
         if not bundle:
             yield {}
@@ -198,24 +199,17 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _host(self) -> str:
         return str(self._variables["inventory_hostname"])
 
-    def _get_result(self, step: str, host: str = "") -> Mapping[str, Any]:
-        return self._variables["hostvars"][host or self._host].get(f"{self._results}_{step}") or {}
+    def _get_result(self, step: Registered, host: str = "") -> Mapping[str, Any]:
+        return step.read(self._variables, host or self._host)
 
     def _read_own(self, names: tuple[str, ...]) -> dict[str, Any]:
         """Unlike ``hostvars``, the variables of the task include those of the play and of the role."""
         own = {name: self._variables[name] for name in names if name in self._variables}
         return read_set(self._templar.template(own), names)
 
-    def _list_chosen(self, given: Mapping[str, Any]) -> list[str]:
-        """Return the variables that the user has set, even if they equal their default."""
-        names = list(self._variables["hostvars"][self._host])
-        # The value cannot tell the role's default from a play that sets vault_store as destination. The template can.
-        is_default = "__vault_snapshot_local_store" in str(self._variables.get("vault_snapshot_destinations"))
-        return [*names, "vault_snapshot_destinations"] if given.get("vault_store") and not is_default else names
-
     @cached_property
     def _facts(self) -> Facts:
-        inspection = to_plain(self._get_result("inspection"))
+        inspection = to_plain(self._get_result(Registered.INSPECTION))
         if "host" not in inspection:
             raise ProtectionError(f"Cannot inspect the host: {inspection.get('msg')} Nothing was changed.")
         facts: Facts = inspection["host"]
@@ -224,25 +218,24 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     @cached_property
     def _plan(self) -> HostPlan:
         """The plan of protect_vault, or else the variables of the role."""
-        plan: HostPlan
-        if prepared := self._get_result("prepared"):
-            plan = to_plain(prepared["hosts"][self._host])
-            return plan
+        if planned := self._variables.get("__vault_protect_host_plan"):
+            return HostPlan.from_dict(to_plain(self._templar.template(planned)))
         given = self._read_own(agent_settings.VARIABLES)
         # If the role has other destinations, this value may refer to secrets that only other playbooks get.
         with suppress(AnsibleError):
             given.update(self._read_own(("vault_store",)))
-        chosen = agent_settings.drop_defaults(given, self._list_chosen(given))
-        plan = to_plain(self._get_result("check"))
-        return {**plan, "snapshot": agents.keep_protection(Host(self._host, chosen, self._facts))}
+        chosen = agent_settings.drop_defaults(given, list(self._variables["hostvars"][self._host]))
+        variables = agents.keep_protection(Host(self._host, chosen, self._facts))
+        packages = to_plain(self._get_result(Registered.CHECK).get("packages", {}))
+        return HostPlan(snapshot=variables, packages=Packages(**packages))
 
     @cached_property
     def _agent(self) -> Agent:
-        inspections = (self._get_result("inspection", host) for host in self._variables["ansible_play_hosts"])
+        inspections = (self._get_result(Registered.INSPECTION, host) for host in self._variables["ansible_play_hosts"])
         peers: list[Any] = [read_set(one["host"], ("configs", "timeout")) for one in inspections if "host" in one]
         groups = self._variables["groups"]
         is_in_site = bool(groups.get(GROUPS["b"])) and any(self._host in groups.get(one, ()) for one in GROUPS.values())
-        variables, planned_at = self._plan["snapshot"], self._plan.get("planned_at")
+        variables, planned_at = self._plan.snapshot or {}, self._plan.planned_at
         return Agent(self._host, variables, self._facts, peers, is_in_site=is_in_site, planned_at=planned_at)
 
     @cached_property
@@ -251,7 +244,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return site_state(record, self._host, self._variables["groups"])
 
     def _hide(self, message: str) -> str:
-        given = vars(self).get("_plan", {}).get("snapshot", {})
+        plan: HostPlan = vars(self).get("_plan", HostPlan())
+        given = plan.snapshot or {}
         admin = given.get("vault_snapshot_admin")
         secrets = [
             given.get("vault_snapshot_credentials"),

@@ -18,13 +18,14 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit 
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.schedule import read_rpo
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import Results, summarize
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,
@@ -33,7 +34,8 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import
 )
 
 SPEC: dict[str, dict[str, Any]] = {
-    "results": {"type": "str", "required": True},
+    "hosts": {"type": "list", "elements": "str", "required": True},
+    "proof": {"type": "dict", "required": True},
     "directory": {"type": "str", "required": True},
     "cluster_region": {"type": "str", "default": ""},
     "seal_region": {"type": "str", "default": ""},
@@ -49,56 +51,55 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     _args: dict[str, Any]
     _variables: dict[str, Any]
-    _prepared: dict[str, Any]
+    _plan: ControllerPlan
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
         super().run(tmp, task_vars)
         self._args, self._variables = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1]), task_vars or {}
-        prepared = self._prepared = self._get_result("prepared")
-        lines, failures = summarize(self._get_result("proof"), self._collect("install"), self._collect("verify"))
+        planned = to_plain(self._templar.template(self._variables["__vault_protect_controller_plan"]))
+        plan = self._plan = ControllerPlan(**planned)
+        lines, failures = summarize(
+            self._args["proof"], self._collect(Registered.INSTALL), self._collect(Registered.VERIFY)
+        )
         state, has_changed = "The snapshots are scheduled.", False
         try:
             kit = self._write_kit()
             state, has_changed = "The snapshots are scheduled, and the kit is written.", kit["changed"]
-            lines += [f"The recovery kit is in {kit['path']}. {_KEEP}", *kit["notes"], *prepared["notes"]]
+            lines += [f"The recovery kit is in {kit['path']}. {_KEEP}", *kit["notes"], *plan.notes]
             Display().display("\n".join(lines))
             directory = Path(controller_path(self._args["directory"])).absolute()
             files = show(self._assess(), directory, check_mode=self._task.check_mode, is_brief=True)
         except CustodesError as error:
-            failures.append(hide(str(error), prepared, list_login_secrets(prepared["connection"])))
+            failures.append(hide(str(error), planned, [plan.kit_password, list_login_secrets(plan.connection)]))
         if not failures:
             return {"changed": has_changed, "files": files}
         problem = f"{' '.join(failures)} {state} Fix the cause, and run the playbook again."
         return {"changed": has_changed, "failed": True, "msg": problem}
 
-    def _get_result(self, step: str, host: str = "localhost") -> dict[str, Any]:
-        return dict(to_plain(self._variables["hostvars"][host].get(f"{self._args['results']}_{step}", {})))
-
-    def _collect(self, step: str) -> Results:
-        return {host: self._get_result(step, host) for host in self._prepared["hosts"]}
+    def _collect(self, step: Registered) -> Results:
+        return {host: to_plain(step.read(self._variables, host)) for host in self._args["hosts"]}
 
     def _write_kit(self) -> dict[str, Any]:
-        path = Path(controller_path(self._prepared["kit_directory"]))
-        request = build_request(self._variables, self._prepared["kit"])
-        cipher = VaultCipher(self._templar, self._prepared["password"])
+        path = Path(controller_path(self._plan.kit_directory))
+        request = build_request(self._variables, self._plan.kit)
+        cipher = VaultCipher(self._templar, self._plan.kit_password)
         return write_kit(path, request, cipher, ROOT, check_mode=self._task.check_mode)
 
     def _assess(self) -> dict[str, Any]:
-        prepared, args = self._prepared, self._args
-        login, connection = prepared["connection"], Connection.from_options(prepared["connection"])
+        plan, args = self._plan, self._args
+        login, connection = plan.connection, Connection.from_options(plan.connection)
         # If this fails, the assessment says why.
         with suppress(CustodesError), auth.session(connection, login) as client:
             login = login if self._task.check_mode else choose_assessment_login(client) or login
-        stores = [*prepared["stores"], *prepared["escrow_stores"]]
+        stores = [*plan.stores, *plan.escrow_stores]
         inventory = [str(source) for source in self._variables["ansible_inventory_sources"] if Path(source).exists()]
         regions = Regions(args["cluster_region"].strip(), args["seal_region"].strip())
-        rpo = read_rpo(prepared["rpo"], "vault_rpo")
-        return assess(connection, login, os.environ, stores, rpo, inventory, self._describe_sites(), regions)
+        return assess(connection, login, os.environ, stores, plan.rpo, inventory, self._describe_sites(), regions)
 
     def _describe_sites(self) -> Mapping[str, Any] | None:
         if not (sites := self._args["sites"]):
             return None
         hosts, hostvars = [*sites["hosts"], *sites["standby_hosts"]], self._variables["hostvars"]
         addresses = {host: read_set(hostvars[host], ["vault_api_addr"]).get("vault_api_addr", "") for host in hosts}
-        return {**sites, "addresses": addresses, "inspections": self._collect("verify")}
+        return {**sites, "addresses": addresses, "inspections": self._collect(Registered.VERIFY)}

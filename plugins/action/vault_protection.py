@@ -9,6 +9,7 @@ import base64
 import os
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -29,11 +30,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, proof
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host_plans import list_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import SETTINGS, Site
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
@@ -90,20 +91,21 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             site = self._read_site(options, given)
             with auth.session(Connection.from_options(site.admin), site.admin) as client:
                 preparation = Preparation(site, client)
-                prepared = preparation.run()
-            self._add_packages(prepared["hosts"], site)
-            return {**prepared, "problem": ""}
+                work = preparation.run()
+            self._add_packages(work.hosts, site)
+            return {**asdict(work), "problem": ""}
         except (CustodesError, AnsibleError, ValueError) as error:
             done = preparation.done if preparation else []
             message = _hide(str(error), given, preparation.interview.secrets if preparation else [])
             state = f"These steps are done: {'; '.join(done)}." if done else "Nothing was changed."
             return {"changed": bool(done), "problem": f"{message.replace(' Nothing was changed.', '')} {state}"}
 
-    def _add_packages(self, plans: Mapping[str, Any], site: Site) -> None:
+    def _add_packages(self, plans: Mapping[str, HostPlan], site: Site) -> None:
         source = wheels.Source(uses_controller=True, check_mode=site.check_mode, warn=Display().warning)
         for host in {host.name: host for host in (*site.agents, *site.testers)}.values():
-            if stores := list_stores(plans.get(host.name, {})):
-                plans[host.name].update(source.plan(host.variables, host.facts["python"], stores))
+            plan = plans.get(host.name)
+            if plan and (stores := plan.list_stores()):
+                plan.packages = source.plan(host.variables, host.facts["python"], stores)
 
     def _read_settings(self, nodes: list[str]) -> dict[str, Any]:
         """Return the variables of the cluster. They may belong to the group all, or only to the group vault."""

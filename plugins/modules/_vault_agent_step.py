@@ -14,6 +14,8 @@ description:
     release.
   - All hosts finish a step before the next begins. The first snapshot then has every host's login, and a standby site
     finds that snapshot.
+  - The plan of the host has secrets, so it is not an option. C(protect_vault) sets C(__vault_protect_host_plan).
+    Otherwise, the plan follows from the variables of the role.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -37,19 +39,12 @@ options:
     type: str
     required: true
     choices: [check, grant, install, verify, roll_back]
-  results:
-    description:
-      - Beginning of the names under which the earlier tasks have registered their results.
-      - The names end with an underscore and the step, C(inspection), or C(prepared) for the plan of C(protect_vault).
-    type: str
-    required: true
 """
 
 EXAMPLES = r"""
 - name: Install the agent
   custodes.security_dr._vault_agent_step:
     step: install
-    results: __vault_snapshot
 """
 
 RETURN = r"""

@@ -12,6 +12,7 @@ short_description: Write the recovery kit, and show what protect_vault has achie
 description:
   - This module is private to the playbook C(protect_vault), and can change in any release.
   - It ends with an assessment, and fails if a restore test or an escrow snapshot has failed.
+  - Its plan has secrets, so it is in the variable C(__vault_protect_controller_plan), and not an option.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -26,9 +27,14 @@ attributes:
   idempotent:
     support: full
 options:
-  results:
-    description: Beginning of the names under which the earlier tasks have registered their results.
-    type: str
+  hosts:
+    description: Hosts that have run the steps of the agent's installation.
+    type: list
+    elements: str
+    required: true
+  proof:
+    description: Result of the step C(prove) of M(custodes.security_dr.vault_protection).
+    type: dict
     required: true
   directory:
     description: Directory for the page and the JSON of the assessment.
@@ -51,7 +57,8 @@ options:
 EXAMPLES = r"""
 - name: Write the kit
   custodes.security_dr._vault_protection_summary:
-    results: __vault_protect
+    hosts: [vault-1]
+    proof: {text: Proven., has_failed: false}
     directory: .
 """
 

@@ -23,8 +23,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import explain, new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import Python, normalize_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host_plans import HostPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.storage import Options
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import Packages
 
 _LOCKS = Path(__file__).parents[2] / "roles" / "vault_snapshot" / "files"
 _DEFAULT_LOCK = "requirements.lock"
@@ -39,22 +39,22 @@ class Source:
     check_mode: bool
     warn: Callable[[str], object]
 
-    def plan(self, variables: Mapping[str, Any], python: Python | None, stores: Sequence[Options]) -> HostPlan:
+    def plan(self, variables: Mapping[str, Any], python: Python | None, stores: Sequence[Options]) -> Packages:
         """Return the part of a host's plan that installs the packages for these stores."""
         needs_optional = any(map(_needs_optional, stores))
-        with_pip: HostPlan = {"uses_pip": True, "needs_optional": needs_optional}
+        with_pip = Packages(uses_pip=True, needs_optional=needs_optional)
         has_own_list = variables.get("vault_snapshot_requirements", _DEFAULT_LOCK) != _DEFAULT_LOCK
         if has_own_list or variables.get("vault_snapshot_wheels") or python is None:
             return with_pip
         missing = list_missing(python, needs_optional=needs_optional)
         if not missing:
-            return {}
+            return Packages()
         if not self.uses_controller:
             return with_pip
         if self.check_mode:
-            return {"lacks_packages": True}
+            return Packages(are_missing=True)
         try:
-            return {"wheels": download(missing, python)}
+            return Packages(wheels=download(missing, python))
         except FileError as error:
             self.warn(f"{error} The hosts use their own package index instead.")
             self.uses_controller = False

@@ -6,7 +6,8 @@
 import json
 
 import pytest
-from lab.playbook import Playbook
+import yaml
+from lab.playbook import ROOT, Playbook
 
 
 def run(directory, variables, tasks):
@@ -39,7 +40,7 @@ def test_an_installed_agent_leaves_its_directory_only_if_the_play_says_so(tmp_pa
         variables["vault_snapshot_destinations"] = "{{ vault_store }}"
     tasks = [
         {"ansible.builtin.import_role": {"name": "custodes.security_dr.vault_snapshot"}, "when": False},
-        {"ansible.builtin.set_fact": {"test_inspection": {"host": facts}}},
-        {"custodes.security_dr._vault_agent_step": {"step": "check", "results": "test"}},
+        {"ansible.builtin.set_fact": {"__vault_snapshot_inspection": {"host": facts}}},
+        *yaml.safe_load((ROOT / "roles/vault_snapshot/tasks/main.yml").read_text())[1:],
     ]
     assert ("it is not a URL" if is_set else "the end of the test") in run(tmp_path, variables, tasks)

@@ -11,6 +11,7 @@ import re
 import subprocess
 import time
 import uuid
+from dataclasses import asdict
 from pathlib import Path
 
 import pytest
@@ -108,8 +109,8 @@ class User:
             check_mode=check_mode,
             second=second,
         )
-        result = Preparation(site, connect(self.cluster, token or self.root.token)).run()
-        self.kit = self.kit if check_mode else result["kit"]["variables"]
+        result = asdict(Preparation(site, connect(self.cluster, token or self.root.token)).run())
+        self.kit = self.kit if check_mode else result["controller"]["kit"]["variables"]
         return result
 
     def write_kit(self, _password, kit):
@@ -128,7 +129,11 @@ class User:
 
     def back_up(self, result, directory, **options):
         vault = {"url": self.root.connection.url, "ca_cert": str(self.cluster.ca_file)}
-        config = {"destinations": result["stores"], "recovery_role": "auth/custodes/role/recovery", **options}
+        config = {
+            "destinations": result["controller"]["stores"],
+            "recovery_role": "auth/custodes/role/recovery",
+            **options,
+        }
         login = access.issue_login(self.root, "snapshot")
         report = run_job({**config, "vault": {**vault, **login}, "state_directory": str(directory)}, {})
         assert report.ok, report.problem
@@ -184,7 +189,7 @@ def test_a_snapshot_is_proven_once_and_a_second_run_asks_only_for_the_password(u
     user.back_up(result, tmp_path)
     assert proof.prove(result["proof"], LocalNode, os.environ).is_proven
     assert [path.name for path in (tmp_path / "work").iterdir()] == ["node.lock"]
-    assert first not in json.dumps([result["kit"], result["hosts"], user.said])
+    assert first not in json.dumps([result["controller"]["kit"], result["hosts"], user.said])
 
     kit, again = user.kit, user.prepare(["kit"], vault_store=None)
     assert len(user.questions) == 1
@@ -248,12 +253,12 @@ def test_a_stopped_second_site_gets_the_agent_and_the_kit_gets_the_failover(user
     assert {key for key in first if first[key] != other[key]} == {"vault_api_addr", "vault_snapshot_vault"}
     assert (
         other["vault_snapshot_vault"]["url"]
-        == result["kit"]["hosts"]["b"]["vault_api_addr"]
+        == result["controller"]["kit"]["hosts"]["b"]["vault_api_addr"]
         == standby.configured_address
     )
-    assert result["kit"]["hosts"]["b"]["vault_recovery_service"] == "own"
-    assert [host for host, work in result["hosts"].items() if "site_record" in work] == [name]
-    assert user.protect(second=second)["kit"]["variables"]["vault_failover_command"] == "move-dns"
+    assert result["controller"]["kit"]["hosts"]["b"]["vault_recovery_service"] == "own"
+    assert [host for host, work in result["hosts"].items() if work["site_record"]] == [name]
+    assert user.protect(second=second)["controller"]["kit"]["variables"]["vault_failover_command"] == "move-dns"
     local = user.protect(second=second, vault_store="/mnt/backups")["hosts"]
     assert [local[host]["snapshot"]["vault_snapshot_verify"] for host in (name, "b")] == [True, False]
 
@@ -267,14 +272,14 @@ def test_a_stopped_second_site_gets_the_agent_and_the_kit_gets_the_failover(user
     for change in access.plan_objects(user.root, "auth/custodes/role/recovery", follows=True):
         access.apply(user.root, change)
     assert list_granted() == [["sudo", "update"], ["update"], ["deny"]]
-    assert "vault_failover_command" not in user.protect()["kit"]["variables"]
+    assert "vault_failover_command" not in user.protect()["controller"]["kit"]["variables"]
     assert list_granted() == [["deny"]] * 3
 
 
 def test_a_new_kit_leaves_the_login_of_the_old_kit_valid(user):
-    old = user.protect()["kit"]["variables"]["vault_recovery_auth"]
+    old = user.protect()["controller"]["kit"]["variables"]["vault_recovery_auth"]
     user.kit = {}
-    assert user.protect()["kit"]["variables"]["vault_recovery_auth"] != old
+    assert user.protect()["controller"]["kit"]["variables"]["vault_recovery_auth"] != old
     assert check_secret(user.log_in(old), CANARY).readable
 
 
@@ -357,7 +362,7 @@ def test_the_usual_policy_of_an_administrator_is_enough_for_every_verdict(user, 
     assert sorted(list_keys(user.root, "auth/custodes/role")) == sorted(access.ROLES)
     user.back_up(result, tmp_path)
     before, admin = user.list_secret_ids("snapshot"), connect(user.cluster, token)
-    assessment = assess(admin.connection, access.choose_assessment_login(admin), {}, result["stores"])
+    assessment = assess(admin.connection, access.choose_assessment_login(admin), {}, result["controller"]["stores"])
     verdicts = {row["id"]: row["verdict"] for row in assessment["disasters"]}
     assert [verdicts[row] for row in ("node_lost", "cluster_lost", "no_login")] == ["fails", "survives", "survives"]
     assert user.list_secret_ids("snapshot") == before
@@ -549,7 +554,7 @@ def test_an_agent_keeps_one_secret_id_after_a_failed_run_and_a_reinstallation(us
 
 
 def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
-    assert any("Nobody is notified" in note for note in user.protect()["notes"])
+    assert any("Nobody is notified" in note for note in user.protect()["controller"]["notes"])
     with Receiver() as receiver:
         receiver.answer("wrong", status=404)
         user.heartbeats = [f"{receiver.http}/wrong", f"{receiver.http}/right"]
@@ -560,14 +565,14 @@ def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
         agent["vault_snapshot_credentials"][agent["vault_snapshot_heartbeat"]["url_credential"]] == user.heartbeats[1]
     )
     assert any("404" in line for line in user.said)
-    assert not any("Nobody is notified" in note for note in result["notes"])
+    assert not any("Nobody is notified" in note for note in result["controller"]["notes"])
 
 
 def test_the_kit_can_have_its_own_key(user):
     """The simulated S3 accepts any secret key."""
 
     def is_warned(result):
-        return any("can also write" in note for note in result["notes"])
+        return any("can also write" in note for note in result["controller"]["notes"])
 
     assert is_warned(user.protect())
     own = {**user.credentials, "secret_key": "only-reads"}

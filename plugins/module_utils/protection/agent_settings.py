@@ -201,9 +201,11 @@ def list_defaults(variables: Mapping[str, Any], installed: Deployed) -> Options:
 def drop_defaults(variables: Mapping[str, Any], chosen: Collection[str]) -> Options:
     """Return those of the role's variables that the user has set. The others may follow the installed agent.
 
-    A variable that equals its default counts as set only if it is in `chosen`.
+    A variable that equals its default counts as set only if it is in `chosen`. The role passes no default for the
+    destinations.
     """
     defaults = list_defaults(variables, Deployed())
+    del defaults[f"{PREFIX}destinations"]
     unset = [name for name, default in defaults.items() if variables.get(name) == default and name not in chosen]
     return {name: value for name, value in variables.items() if name not in unset}
 

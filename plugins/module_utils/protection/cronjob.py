@@ -20,6 +20,7 @@ from ..vault.own_objects import RECOVERY, get_role_path
 from . import storage
 from .access import Login
 from .storage import Options
+from .work import CronJob
 
 NAME = "vault-snapshot"
 """Name of the Secret."""
@@ -33,8 +34,8 @@ def plan_cronjob(
     stores: Sequence[Options],
     login: Login,
     heartbeat_url: str = "",
-) -> Options:
-    """Return ``variables`` for the role vault_snapshot, and the manifest of the ``secret`` that the CronJob reads.
+) -> CronJob:
+    """Return the settings of the CronJob, and its Secret.
 
     `variables` are those of the user. `login` is empty if they have vault_snapshot_vault.
     Raises ProtectionError for a directory, and FileError for a CA file.
@@ -81,9 +82,9 @@ def plan_cronjob(
         # The user's Secret may have other keys, which kubectl apply would remove.
         step = f"kubectl -n {metadata['namespace']} patch secret {metadata['name']} --patch-file {file}"
         step += f" && kubectl apply -f {manifest}"
-    return {
-        "variables": values,
-        "secret": json.dumps(secret, indent=2, sort_keys=True) + "\n",
-        "secret_file": file,
-        "next_step": f"The snapshots begin only when you run: {step}. Then delete {file}, which has secrets.",
-    }
+    return CronJob(
+        variables=values,
+        secret=json.dumps(secret, indent=2, sort_keys=True) + "\n",
+        secret_file=file,
+        next_step=f"The snapshots begin only when you run: {step}. Then delete {file}, which has secrets.",
+    )

@@ -6,10 +6,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
-from typing import Any, TypedDict, cast
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import cast
 
-from ..stores.options import parse_stores
 from ..vault.own_objects import RESTORE_TEST
 from ..vault.seal import METADATA_SERVICE
 from ..vault.sites import SiteRecord
@@ -22,6 +22,7 @@ from .plan import Plan, ShareUse
 from .questions import Interview
 from .second_site import describe_server, has_bucket
 from .storage import Options
+from .work import HostPlan, HostProof
 
 SEAL_CA_FILE = "/etc/custodes/seal-ca.pem"
 _SEAL_QUESTIONS = {
@@ -32,34 +33,6 @@ _SEAL_QUESTIONS = {
 }
 _FIRST_HOUR, _SLOT_HOURS = 1, 2
 """The restore tests of the nodes start one after another, each after the default time limit of the previous one."""
-
-
-class HostPlan(TypedDict, total=False):
-    """The work of one host. The first two items are variables of the roles.
-
-    Attributes:
-        files: the content of public files, by their path.
-        is_requested: take a snapshot even if the agent does not change.
-        planned_at: one time for all hosts, so that they get the same retention.
-        site_record: the record of a host that deploy_vault has not deployed.
-        inspects_standby: report the staged snapshots, for the assessment.
-        wheels: path of the missing Python packages on the controller.
-        lacks_packages: replaces `wheels` in check mode.
-        uses_pip: the role's tasks install the packages, from the host's index or from the user's wheels.
-        needs_optional: those tasks add the packages for Azure, Google Cloud Storage and age.
-    """
-
-    snapshot: Options
-    restore_test: Options
-    files: dict[str, str]
-    is_requested: bool
-    planned_at: float
-    site_record: SiteRecord
-    inspects_standby: bool
-    wheels: str
-    lacks_packages: bool
-    uses_pip: bool
-    needs_optional: bool
 
 
 def ask_test_node(interview: Interview, host: Host, cluster: Cluster, store: Options) -> tuple[Options, str]:
@@ -119,19 +92,16 @@ class HostPlanner:
     def describe(self) -> dict[str, HostPlan]:
         """Return the plan of each host that has work. Raises CustodesError for an invalid variable."""
         site, second = self._site, self._site.second
-        plans: dict[str, HostPlan] = {}
-        for host in site.agents:
-            plans[host.name] = self._plan_agent(host)
+        plans = {host.name: self._plan_agent(host) for host in site.agents}
         for host in {host.name: host for host in (*site.agents, *site.testers)}.values():
-            files: dict[str, str] = {}
-            if variables := self._plan_restore_test(host, files, plans.get(host.name, {})):
+            own = plans.get(host.name, HostPlan())
+            if variables := self._plan_restore_test(host, own.files, own.snapshot or {}):
                 restore_test_settings.build_job(variables, "")
-                own = plans.setdefault(host.name, {})
-                own.update({"restore_test": variables, "files": {**own.get("files", {}), **files}})
+                plans[host.name] = replace(own, restore_test=variables, proof=_plan_proof(self._plan))
         for name, record in second.plan_records().items() if second else ():
-            plans.setdefault(name, {})["site_record"] = cast("SiteRecord", record)
+            plans.setdefault(name, HostPlan()).site_record = cast("SiteRecord", record)
         for name in second.list_staging() if second else ():
-            plans.setdefault(name, {})["inspects_standby"] = True
+            plans.setdefault(name, HostPlan()).inspects_standby = True
         return plans
 
     def _get_url(self, host: Host) -> str:
@@ -158,14 +128,11 @@ class HostPlanner:
             # The host may find no snapshot. The plan and the assessment say so, and the kit is still needed.
             variables["vault_snapshot_verify"] = False
         Agent(host.name, variables, host.facts)
-        return {
-            "snapshot": variables,
-            "files": planned["files"],
-            "is_requested": self._plan.needs_snapshot,
-            "planned_at": self._now,
-        }
+        return HostPlan(
+            snapshot=variables, files=planned["files"], is_requested=self._plan.needs_snapshot, planned_at=self._now
+        )
 
-    def _plan_restore_test(self, host: Host, files: dict[str, str], agent: HostPlan) -> Options:
+    def _plan_restore_test(self, host: Host, files: dict[str, str], agent: Options) -> Options:
         """Return the variables of the restore test, or {} if it stays as it is. Add the files that they refer to."""
         plan, placement = self._plan, self._plan.placement
         if host.name not in placement.hosts:
@@ -181,7 +148,7 @@ class HostPlanner:
         files.update(planned["files"])
         if placement.place is Place.TESTERS:
             return dict(planned["variables"])
-        return self._add_server(host, planned["variables"], files, agent["snapshot"])
+        return self._add_server(host, planned["variables"], files, agent)
 
     def _add_server(self, host: Host, variables: Options, files: dict[str, str], agent: Options) -> Options:
         server, prefix = host.facts["server"], restore_test_settings.PREFIX
@@ -210,8 +177,7 @@ class HostPlanner:
         return f"*-*-* {hour:02}:00:00"
 
 
-def describe_host_proof(plan: Plan) -> Options:
-    """Return what the hosts need for the first restore test, and for the escrow snapshot."""
+def _plan_proof(plan: Plan) -> HostProof:
     store = plan.answers.stores[0]
     escrow = {
         "key_shares": list(plan.answers.key_shares),
@@ -219,22 +185,9 @@ def describe_host_proof(plan: Plan) -> Options:
         "lock": {name: store[name] for name in ("object_lock_mode", "object_lock_days") if store.get(name)},
     }
     makes_escrow = plan.share_use is ShareUse.ESCROW and bool(plan.answers.key_shares)
-    return {
-        "provers": list(plan.placement.provers),
-        "needs_all": plan.placement.place is Place.TESTERS,
-        "needs_proof": plan.needs_proof,
-        "escrow": escrow if makes_escrow else {},
-    }
-
-
-def choose_provers(proof: Mapping[str, Any], obstacles: Mapping[str, str | None]) -> Sequence[str]:
-    """Return the hosts that run the test now. `obstacles` has the reason why a host has not got its sandbox."""
-    able = [name for name in proof["provers"] if not obstacles.get(name)]
-    return able if proof["needs_all"] else able[:1]
-
-
-def list_stores(plan: HostPlan) -> list[Options]:
-    """Return the stores that a host uses."""
-    destinations = plan.get("snapshot", {}).get("vault_snapshot_destinations", [])
-    tested = plan.get("restore_test", {}).get(f"{restore_test_settings.PREFIX}stores", [])
-    return [*destinations, *parse_stores(tested, f"{restore_test_settings.PREFIX}stores")]
+    return HostProof(
+        provers=list(plan.placement.provers),
+        needs_all=plan.placement.place is Place.TESTERS,
+        is_needed=plan.needs_proof,
+        escrow=escrow if makes_escrow else {},
+    )

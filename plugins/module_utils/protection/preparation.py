@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 
+from ..backup.schedule import read_rpo
 from ..base.errors import ProtectionError, VaultError
 from ..kit.content import Content, Request
 from ..vault import approle
@@ -18,7 +19,7 @@ from ..vault.client import VaultClient
 from ..vault.own_objects import AUTH_MOUNT, CANARY, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from ..vault.products import OPENBAO
 from . import access, agents, cronjob, proof, storage
-from .host_plans import HostPlanner, ask_test_node, describe_host_proof, describe_seal, list_servers
+from .host_plans import HostPlanner, ask_test_node, describe_seal, list_servers
 from .observation import (
     LOGINS,
     Cluster,
@@ -35,6 +36,7 @@ from .questions import Interview
 from .site import Site
 from .storage import Options
 from .store_choice import KIT_KEY, StoreChoice
+from .work import ControllerPlan, CronJob, Work
 
 Logins = Mapping[str, access.Login]
 
@@ -61,8 +63,8 @@ class Preparation:
         self._site, self._reader = site, Reader(client, may_log_in=not site.check_mode)
         self._tester_problems: dict[str, str] = {}
 
-    def run(self) -> Options:
-        """Return the result of the module vault_protection. Raises CustodesError."""
+    def run(self) -> Work:
+        """Return the work that remains. Raises CustodesError."""
         plan = self._ask_optional(self._observe())
         logins = {**plan.protection.logins, **dict.fromkeys(plan.protection.missing_roles, _PLACEHOLDER)}
         # This raises the errors of the roles' variables and of the kit, before anything is changed.
@@ -134,7 +136,7 @@ class Preparation:
             answers = replace(answers, key_shares=self.interview.ask_key_shares(question, plan.cluster.threshold or 1))
         return replace(plan, answers=answers)
 
-    def _apply(self, plan: Plan) -> Options:
+    def _apply(self, plan: Plan) -> Work:
         site, reader = self._site, self._reader
         for change in plan.changes:
             access.apply(reader.admin, change)
@@ -181,37 +183,40 @@ class Preparation:
         tls = {name: value for name in ("ca_cert", "tls_server_name") if (value := getattr(connection, name))}
         return {**self._site.admin, **tls, "url": connection.url}
 
-    def _describe(self, plan: Plan, logins: Logins, logins_since: int) -> Options:
+    def _describe(self, plan: Plan, logins: Logins, logins_since: int) -> Work:
         """Return the input of the hosts, of the proof, of the kit and of the assessment."""
         site, answers = self._site, plan.answers
         has_agents = all(map(agents.list_installed, site.agents))
-        job = self._describe_cronjob(plan, logins) if site.is_in_pods else {}
-        return {
-            "changed": plan.changes_vault or (site.check_mode and not has_agents),
+        job = self._describe_cronjob(plan, logins) if site.is_in_pods else None
+        hosts = HostPlanner(plan, self._admin, logins, logins_since).describe()
+        controller = ControllerPlan(
+            kit=self._describe_kit(plan, logins),
+            kit_directory=site.kit_directory,
+            kit_password=answers.password,
+            connection=self._admin,
+            stores=list(answers.stores),
+            escrow_stores=list_escrow_stores(site, answers.kit),
+            rpo=read_rpo(site.rpo, "vault_rpo"),
+            notes=[*plan.iter_notes(), *([job.next_step] if job else [])],
+        )
+        return Work(
+            changed=plan.changes_vault or (site.check_mode and not has_agents),
             # In check mode, no agent can be examined whose logins and files do not exist yet.
-            "continues": not site.check_mode or (has_agents and not plan.changes_vault),
-            "needs_snapshot": plan.needs_snapshot,
-            "hosts": HostPlanner(plan, self._admin, logins, logins_since).describe(),
-            "cronjob": job,
-            "proof": self._describe_proof(plan, logins[RESTORE_TEST], logins_since),
-            "host_proof": describe_host_proof(plan),
-            "kit": self._describe_kit(plan, logins),
-            "kit_directory": site.kit_directory,
-            "password": answers.password,
-            "connection": self._admin,
-            "stores": list(answers.stores),
-            "escrow_stores": list_escrow_stores(site, answers.kit),
-            "rpo": site.rpo,
-            "notes": [*plan.iter_notes(), *([job["next_step"]] if job else [])],
-        }
+            continues=not site.check_mode or (has_agents and not plan.changes_vault),
+            needs_snapshot=plan.needs_snapshot,
+            hosts=hosts,
+            cronjob=job,
+            proof=self._describe_proof(plan, logins[RESTORE_TEST], logins_since),
+            controller=controller,
+        )
 
-    def _describe_cronjob(self, plan: Plan, logins: Logins) -> Options:
+    def _describe_cronjob(self, plan: Plan, logins: Logins) -> CronJob:
         site, answers = self._site, plan.answers
         settings = {**site.settings, "vault_snapshot_kubernetes_image": answers.image}
         connection, heartbeat_url = self._reader.admin.connection, _get_pod_heartbeat(plan)
         job = cronjob.plan_cronjob(settings, connection, answers.stores, logins.get(SNAPSHOT, {}), heartbeat_url)
-        job["variables"].update(vault_rpo=site.rpo, vault_product=plan.cluster.health.product or "vault")
-        agents.check_extra_variables(job["variables"], site.extra)
+        job.variables.update(vault_rpo=site.rpo, vault_product=plan.cluster.health.product or "vault")
+        agents.check_extra_variables(job.variables, site.extra)
         return job
 
     @staticmethod

@@ -10,7 +10,7 @@ vault_snapshot_vault:
   ca_cert: "{{ '/etc/openbao' if vault_product | default('vault') == 'openbao' else '/etc/vault.d' }}/ca.pem"
 # Snapshot stores, in the same format as the `destinations` option of the vault_snapshot_backup module. Without
 # vault_store, the default is /var/backups/vault, which is lost if the host is lost.
-vault_snapshot_destinations: "{{ vault_store | default([__vault_snapshot_local_store], true) }}"
+vault_snapshot_destinations: "{{ __vault_snapshot_default_destinations }}"
 # Secrets, keyed by name. To use a secret in an option above, append _credential to the option name, as in
 # secret_key_credential: NAME. Keep the secrets in Ansible Vault.
 vault_snapshot_credentials: {}

@@ -8,35 +8,36 @@
   no_log: true
   failed_when: false
 
-- name: Check the variables and the host
-  custodes.security_dr._vault_agent_step:
-    step: check
-    results: __vault_snapshot
-  register: __vault_snapshot_check
-
-- name: Install the Python packages
-  ansible.builtin.include_tasks: python.yml
+- name: Set up the agent
   vars:
-    __vault_snapshot_optional_is_needed: "{{ __vault_snapshot_check.needs_optional }}"
-  when: __vault_snapshot_check.uses_pip is defined
+    # On a host, this default depends on the installed agent, so the steps choose it.
+    __vault_snapshot_default_destinations: null
+  block:
+    - name: Check the variables and the host
+      custodes.security_dr._vault_agent_step:
+        step: check
+      register: __vault_snapshot_check
 
-- name: Create the agent's login
-  custodes.security_dr._vault_agent_step:
-    step: grant
-    results: __vault_snapshot
-  register: __vault_snapshot_grant
-  no_log: true
-  # OpenBao rejects concurrent transactions on the same AppRole.
-  throttle: 1
+    - name: Install the Python packages
+      ansible.builtin.include_tasks: python.yml
+      vars:
+        __vault_snapshot_optional_is_needed: "{{ __vault_snapshot_check.packages.needs_optional }}"
+      when: __vault_snapshot_check.packages.uses_pip
 
-- name: Install the agent, and verify a change with a snapshot
-  custodes.security_dr._vault_agent_step:
-    step: install
-    results: __vault_snapshot
-  register: __vault_snapshot_install
+    - name: Create the agent's login
+      custodes.security_dr._vault_agent_step:
+        step: grant
+      register: __vault_snapshot_grant
+      no_log: true
+      # OpenBao rejects concurrent transactions on the same AppRole.
+      throttle: 1
 
-- name: Verify that a standby site has the data
-  custodes.security_dr._vault_agent_step:
-    step: verify
-    results: __vault_snapshot
-  when: groups['vault_site_b'] | default([]) | length > 0
+    - name: Install the agent, and verify a change with a snapshot
+      custodes.security_dr._vault_agent_step:
+        step: install
+      register: __vault_snapshot_install
+
+    - name: Verify that a standby site has the data
+      custodes.security_dr._vault_agent_step:
+        step: verify
+      when: groups['vault_site_b'] | default([]) | length > 0

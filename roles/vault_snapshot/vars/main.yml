@@ -6,6 +6,7 @@ __vault_snapshot_plan: "{{ vault_rpo | default(none) | custodes.security_dr.snap
 __vault_snapshot_nightly_retention: "{{ {} if __vault_snapshot_plan.config else {'retention': {'max_age_days': 30, 'min_count': 7}} }}"
 __vault_snapshot_local_store: >-
   {{ {'type': 'filesystem', 'path': '/var/backups/vault' ~ __vault_snapshot_suffix} | combine(__vault_snapshot_nightly_retention) }}
+__vault_snapshot_default_destinations: "{{ vault_store | default([__vault_snapshot_local_store], true) }}"
 
 # The roles that share python.yml set __vault_snapshot_other_stores to their own stores.
 __vault_snapshot_stores: "{{ __vault_snapshot_other_stores | default(__vault_snapshot_destinations) }}"

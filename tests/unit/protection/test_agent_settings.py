@@ -19,8 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection im
     restore_test_settings,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host_plans import choose_provers
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostProof
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 from tools.checkout import ROOT
 
@@ -56,10 +56,7 @@ def test_the_defaults_are_those_of_the_role(given):
     [([], "s3"), (["/srv/backups"], "s3"), ([{"type": "filesystem", "path": "/var/backups/vault"}], "filesystem")],
 )
 def test_vault_store_is_the_default_unless_the_agent_uses_the_default_directory(installed, expected):
-    of_role = {**VARIABLES, "vault_store": "s3://b/prod", "vault_snapshot_destinations": "s3://b/prod"}
-    chosen = agent_settings.drop_defaults(of_role, chosen=["vault_store"])
-    # Otherwise, it would replace the destination from protect_vault, which has the credentials.
-    assert "vault_snapshot_destinations" not in chosen
+    chosen = {**VARIABLES, "vault_store": "s3://b/prod"}
     agent = Agent("a", chosen, {**FACTS, "configs": {"snapshot": {"destinations": installed}}})
     assert [store["type"] for store in agent.settings.destinations] == [expected]
     assert any("ignores vault_store" in warning for warning in agent.warnings) == (expected == "filesystem")
@@ -119,7 +116,7 @@ def test_only_a_node_gets_the_limits_that_protect_its_server():
 
 
 def test_another_node_proves_the_snapshot_if_one_has_no_sandbox_and_the_summary_says_why():
-    assert choose_provers({"provers": ["b", "c", "d"], "needs_all": False}, {"b": "no bubblewrap"}) == ["c"]
+    assert HostProof(["b", "c", "d"]).choose_provers({"b": "no bubblewrap"}) == ["c"]
     unproven, proven = {"text": "Not proven.", "has_failed": False}, {"text": "Proven.", "has_failed": False}
     escrow = {"text": "Wrong shares.", "has_failed": True}
     summary = summarize(

@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_en
     describe_python,
     install_wheels,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import Packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
 
 PYTHON = {"version": "3.9.2", "machine": "aarch64", "glibc": "2.31", "packages": {}}
@@ -34,10 +35,9 @@ def test_the_versions_are_those_for_the_python_of_the_host():
 
 @pytest.mark.parametrize("variables", [{"vault_snapshot_wheels": "wheels"}, {"vault_snapshot_requirements": ["hvac"]}])
 def test_the_users_own_packages_are_left_to_pip_on_the_host(variables):
-    assert wheels.Source(True, False, print).plan(variables, PYTHON, [{"type": "gcs"}]) == {
-        "uses_pip": True,
-        "needs_optional": True,
-    }
+    assert wheels.Source(True, False, print).plan(variables, PYTHON, [{"type": "gcs"}]) == Packages(
+        uses_pip=True, needs_optional=True
+    )
 
 
 @pytest.fixture
@@ -71,14 +71,14 @@ def test_a_host_without_pip_gets_a_package_and_its_upgrade(publish, tmp_path):
     for version in (1, 2):
         publish(version)
         plan = source.plan({}, describe_python(sys.executable, run, home), [])
-        install_wheels(plan["wheels"], sys.executable, run, home)
+        install_wheels(plan.wheels, sys.executable, run, home)
     assert [run([f"{home}/venv/bin/python", "-Ic", f"import only_{one}"])[0] for one in (1, 2)] == [1, 0]
-    assert source.plan({}, describe_python(sys.executable, run, home), []) == {}
+    assert source.plan({}, describe_python(sys.executable, run, home), []) == Packages()
 
 
 @pytest.mark.slow
 def test_a_wheel_with_another_hash_reaches_no_host(publish):
     publish(1, "0" * 64)
     warnings = []
-    assert "wheels" not in wheels.Source(True, False, warnings.append).plan({}, PYTHON, [])
+    assert not wheels.Source(True, False, warnings.append).plan({}, PYTHON, []).wheels
     assert "Cannot download" in warnings[0]

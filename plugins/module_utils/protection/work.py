@@ -1,0 +1,155 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The work that remains after the preparation of protect_vault. Each later task gets only its own part.
+
+Ansible carries the parts between tasks as the result of `dataclasses.asdict`. They have secrets.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ..stores.options import parse_stores
+from ..vault.sites import SiteRecord
+from . import restore_test_settings
+from .storage import Options
+
+
+@dataclass(frozen=True)
+class Packages:
+    """The way in which a host gets the agent's Python packages. By default, it has them all.
+
+    Attributes:
+        wheels: path of the missing packages on the controller.
+        are_missing: replaces `wheels` in check mode.
+        uses_pip: the role's tasks install the packages, from the host's index or from the user's wheels.
+        needs_optional: those tasks add the packages for Azure, Google Cloud Storage and age.
+    """
+
+    wheels: str = ""
+    are_missing: bool = False
+    uses_pip: bool = False
+    needs_optional: bool = False
+
+
+@dataclass(frozen=True, repr=False)
+class HostProof:
+    """The first restore test on the hosts, and the escrow snapshot.
+
+    Attributes:
+        provers: the hosts that may run the test now, the best one first.
+        needs_all: each of them runs it.
+        is_needed: run it even if its settings have not changed.
+        escrow: the request of `first_runs.make_escrow`, or {}.
+    """
+
+    provers: list[str] = field(default_factory=list)
+    needs_all: bool = False
+    is_needed: bool = False
+    escrow: Options = field(default_factory=dict)
+
+    def choose_provers(self, obstacles: Mapping[str, str | None]) -> list[str]:
+        """Return the hosts that run the test now. `obstacles` has the reason why a host has not got its sandbox."""
+        able = [name for name in self.provers if not obstacles.get(name)]
+        return able if self.needs_all else able[:1]
+
+
+@dataclass(repr=False)
+class HostPlan:
+    """All the work of one host, from protect_vault or from the variables of the role vault_snapshot.
+
+    Attributes:
+        snapshot, restore_test: the variables of these roles, or None to leave the service as it is.
+        files: the content of public files, by their path.
+        is_requested: take a snapshot even if the agent does not change.
+        planned_at: one time for all hosts, so that they get the same retention.
+        site_record: the record of a host that deploy_vault has not deployed.
+        inspects_standby: report the staged snapshots, for the assessment.
+    """
+
+    snapshot: Options | None = None
+    restore_test: Options | None = None
+    files: dict[str, str] = field(default_factory=dict)
+    is_requested: bool = False
+    planned_at: float | None = None
+    site_record: SiteRecord | None = None
+    inspects_standby: bool = False
+    packages: Packages = field(default_factory=Packages)
+    proof: HostProof = field(default_factory=HostProof)
+
+    @classmethod
+    def from_dict(cls, values: Mapping[str, Any]) -> HostPlan:
+        """Return the plan that Ansible has carried."""
+        parts: Options = {"packages": Packages(**values["packages"]), "proof": HostProof(**values["proof"])}
+        return cls(**{**values, **parts})
+
+    @property
+    def has_agent(self) -> bool:
+        """Whether the host gets the snapshot agent."""
+        return self.snapshot is not None
+
+    def list_stores(self) -> list[Options]:
+        """Return the stores that the host uses."""
+        name = f"{restore_test_settings.PREFIX}stores"
+        destinations = (self.snapshot or {}).get("vault_snapshot_destinations", [])
+        tested = (self.restore_test or {}).get(name, [])
+        return [*destinations, *parse_stores(tested, name)]
+
+
+@dataclass(frozen=True, repr=False)
+class CronJob:
+    """The agent of a cluster in Kubernetes.
+
+    Attributes:
+        variables: those of the role vault_snapshot.
+        secret, secret_file: the manifest of the Secret that the CronJob reads, and its path.
+        next_step: the instruction for the user.
+    """
+
+    variables: Options
+    secret: str
+    secret_file: str
+    next_step: str
+
+
+@dataclass(frozen=True, repr=False)
+class ControllerPlan:
+    """The work of the controller after the hosts: the recovery kit and the assessment.
+
+    Attributes:
+        kit: the options of vault_recovery_kit, without the path and the password.
+        connection: the options with which the controller reaches the leader and logs in.
+        rpo: the objective in seconds.
+        notes: lines for the user.
+    """
+
+    kit: Options
+    kit_directory: str
+    kit_password: str
+    connection: Options
+    stores: list[Options]
+    escrow_stores: list[Options]
+    rpo: float | None
+    notes: list[str]
+
+
+@dataclass(frozen=True, repr=False)
+class Work:
+    """The result of the module vault_protection.
+
+    Attributes:
+        continues: False if check mode ends with the plan.
+        needs_snapshot: the store lacks a snapshot with the changes of this run.
+        proof: the request of `proof.prove`, which is a documented result.
+    """
+
+    changed: bool
+    continues: bool
+    needs_snapshot: bool
+    hosts: dict[str, HostPlan]
+    cronjob: CronJob | None
+    proof: Options
+    controller: ControllerPlan

@@ -1,0 +1,27 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The results that the role vault_snapshot and protect_vault register while they install the agent.
+
+The actions read them from the variables, because a callback can log the options of a task, and some have secrets.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import Enum
+from typing import Any
+
+
+class Registered(Enum):
+    """The variable of each step."""
+
+    INSPECTION = "__vault_snapshot_inspection"
+    CHECK = "__vault_snapshot_check"
+    GRANT = "__vault_snapshot_grant"
+    INSTALL = "__vault_snapshot_install"
+    VERIFY = "__vault_snapshot_verify"
+
+    def read(self, task_vars: Mapping[str, Any], host: str) -> Mapping[str, Any]:
+        """Return the result of a host, or {} if the host has not run the step."""
+        return task_vars["hostvars"][host].get(self.value) or {}

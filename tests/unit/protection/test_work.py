@@ -1,0 +1,55 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that a host gets the work of its plan. The module on the host is simulated."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict
+from types import SimpleNamespace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.action._vault_agent_step import ActionModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, HostProof, Packages
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
+
+TEST = {"vault_restore_test_stores": ["/srv/backups"]}
+
+
+def run_step(step, plan, host="a", **installed):
+    """Return the result of the task, with the job that the host has got."""
+    results = {name: {"has_changed_test": False, **installed.get(name, {})} for name in "ab"}
+    variables = {
+        "inventory_hostname": host,
+        "hostvars": {name: {Registered.INSTALL.value: result} for name, result in results.items()},
+        "__vault_protect_host_plan": json.loads(json.dumps(asdict(plan))),
+    }
+    task = SimpleNamespace(args={"step": step}, check_mode=False, async_val=0, no_log=False)
+    connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))
+    action = ActionModule(task, connection, None, None, SimpleNamespace(template=lambda value: value), None)
+    action._execute_module = lambda _name, options, **_other: options
+    return action.run(task_vars=variables)
+
+
+def test_a_host_installs_only_the_parts_of_its_plan():
+    result = run_step("install", HostPlan(restore_test=TEST, files={"/a": "b"}, packages=Packages(are_missing=True)))
+    assert result["job"].keys() == {"python", "files", "restore_test"}
+    assert (result["job"]["files"], result["changed"]) == ({"/a": "b"}, True)
+
+
+@pytest.mark.parametrize(
+    ("proof", "installed", "provers", "escrow_host"),
+    [
+        ({}, {}, [], "a"),
+        ({}, {"a": {"has_changed_test": True}}, ["a"], "a"),
+        ({"is_needed": True}, {}, ["a"], "a"),
+        ({"is_needed": True}, {"a": {"sandbox_obstacle": "no bubblewrap"}}, ["b"], "b"),
+        ({"is_needed": True, "needs_all": True}, {}, ["a", "b"], "a"),
+    ],
+)
+def test_the_provers_run_the_test_and_only_one_gets_the_key_shares(proof, installed, provers, escrow_host):
+    plan = HostPlan(restore_test=TEST, proof=HostProof(["a", "b"], escrow={"key_shares": ["sesame"]}, **proof))
+    jobs = {host: run_step("verify", plan, host, **installed).get("job", {}) for host in "ab"}
+    assert [host for host, job in jobs.items() if job.get("proves")] == provers
+    assert [host for host, job in jobs.items() if "sesame" in json.dumps(job)] == [escrow_host]
