@@ -31,7 +31,7 @@ def test_rules_with_blank_lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
 def test_vault_configuration_and_output() -> None:
     for part in ("a", "/* ", '\\"', 'seal "a" {', 'audit "', 'token="', "failure ] "):
         text = part * (300_000 // len(part))
-        assert config_changes.read_settings(f'name = "value"\n{text}')["name"] == "value"
-        assert config_changes.read_stanzas(text) == {}
-        assert config_changes.hide_secrets(text)
+        for start in ("", 'a = "${', "a = <<E\n", '{"a": "'):
+            assert "cannot be read" in config_changes.hide_secrets(start + text)
+        assert config_changes.hide_in_text(text)
         assert server_files.parse_problems(text) == []

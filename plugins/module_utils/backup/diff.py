@@ -23,7 +23,7 @@ from ..base.errors import SnapshotCorruptError
 from ..base.files import explain
 from ..base.paths import open_for_reading
 from ..base.text import escape_line
-from ..base.untrusted import read_varint
+from ..formats.protobuf import read_next, read_varint
 from ..snapshot.manifest import known_dependencies
 from ..stores.base import Store
 from .fetch import fetch
@@ -77,13 +77,17 @@ def _parse_entry(data: bytes, position: int) -> Optional[tuple[bytes, bytes, int
     """Return the key, the rest and the end of the entry at a position, or None if it is incomplete."""
     try:
         size, start = read_varint(data, position)
-        key_size, key = read_varint(data, start + 1)
     except IndexError:
         return None
     if size > MAX_ENTRY_BYTES:
         raise ValueError(f"an entry has more than {MAX_ENTRY_BYTES} bytes")
     end = start + size
-    return (data[key : key + key_size], data[key + key_size : end], end) if end <= len(data) else None
+    if end > len(data):
+        return None
+    _number, key, key_end = read_next(data, start)
+    if not isinstance(key, bytes) or key_end > end:
+        raise ValueError("an entry does not begin with a key")
+    return key, data[key_end:end], end
 
 
 def diff_entries(old: Path, new: Path) -> Iterator[tuple[str, str]]:

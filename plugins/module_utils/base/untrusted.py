@@ -176,17 +176,6 @@ def check_types(value: object, schema: Any, path: str = "") -> None:
                 check_types(item, schema[name], f"{path}.{name}")
 
 
-def read_varint(data: bytes, position: int, limit: int = 2**64 - 1) -> tuple[int, int]:
-    """Return a protobuf varint and the position after it. Raises IndexError (cut off) or DataError (too large)."""
-    value = shift = 0
-    last_shift = 28 if limit < 2**32 else 63  # A 32-bit number has up to 5 bytes, and a 64-bit number up to 10.
-    while (byte := data[position]) > 127 and shift < last_shift:
-        value, shift, position = value | (byte & 127) << shift, shift + 7, position + 1
-    if byte > 127 or (value := value | byte << shift) > limit:
-        raise DataError("a number is too large")
-    return value, position + 1
-
-
 def join_chunks(chunks: Iterable[bytes], max_bytes: int) -> bytes:
     """Return the content of a stream. Raises DataError as soon as the content is larger than `max_bytes` bytes."""
     data = bytearray()

@@ -21,15 +21,15 @@ from pathlib import Path
 from typing import Any
 
 from ..base.directories import open_directory
-from ..base.errors import FileError, RecoveryError
+from ..base.errors import FileError, RecoveryError, VaultConfigError
 from ..base.files import explain
 from ..base.times import seconds_until
-from ..base.untrusted import DataError, check_types
+from ..base.untrusted import DataError, check_types, sanitize
 from ..net import http_api, transport
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import Manifest, known_dependencies
 from ..snapshot.passport import get_passport
-from .server_config import ServerConfig, read_config
+from .server_config import ServerConfig, read_own_configuration, summarize
 from .server_process import ServerProcess, run_as_server
 
 MAX_AUDIT_DEVICES = 16
@@ -46,6 +46,7 @@ SYSLOG_SOCKETS = ("/dev/log", "/var/run/syslog", "/var/run/log")
 _RESULT = {
     "audit_devices": list,
     "plugins": list,
+    "config_problem": str,
     "key_ids": [str],
     "kms": {"problem": str, "clock_offset": float},
     "audit_stanzas": [str],
@@ -71,6 +72,8 @@ def inspect_server(
             warn(str(error))
         missing.remove(directory)
     result = check_node(server, get_passport(snapshot)["seal_type"], dependencies)
+    if config_problem := result.pop("config_problem"):
+        warn(f"{sanitize(config_problem, str)} The plugins, the seal key and the audit stanzas were not checked.")
     return {"changed": bool(confirmed), "creatable_directories": missing, **result}
 
 
@@ -79,11 +82,12 @@ def check_node(server: ServerProcess, seal_type: str, dependencies: Mapping[str,
     devices, plugins = dependencies["audit_devices"][:MAX_AUDIT_DEVICES], dependencies["plugins"]
 
     def check() -> dict[str, Any]:
-        config = read_config(server, seal_type)
+        config, config_problem = _read_config(server, seal_type)
         uses_proxy = any(name.lower() in ("https_proxy", "http_proxy") for name in server.environment)
         return {
             "audit_devices": [check_audit_device(item) for item in devices],
             "plugins": [check_plugin(plugin, config) for plugin in plugins],
+            "config_problem": config_problem,
             "key_ids": config.key_ids,
             "audit_stanzas": config.audit_stanzas if config.readable else None,
             "kms": check_kms(config.kms_url) if config.kms_url and not uses_proxy else {},
@@ -99,6 +103,15 @@ def check_node(server: ServerProcess, seal_type: str, dependencies: Mapping[str,
         if is_complete and None not in (result["key_ids"], result["kms"]):
             return {name: result[name] for name in _RESULT}
     raise RecoveryError(f"The checks in the sandbox of process {server.pid} returned an invalid result.")
+
+
+def _read_config(server: ServerProcess, seal_type: str) -> tuple[ServerConfig, str]:
+    """Return the settings, and the reason if they are unknown. This process is in the server's working directory."""
+    try:
+        config = read_own_configuration(server._replace(directory=""))
+    except VaultConfigError as error:
+        return ServerConfig(readable=False), str(error)
+    return summarize(config, server.environment, seal_type), ""
 
 
 def check_audit_device(device: Mapping[str, str]) -> str | None:

@@ -26,7 +26,7 @@ from ..base.directories import MAX_DEPTH, Directory, copy_owner_and_mode, open_d
 from ..base.errors import FileError, QuorumError
 from ..base.files import explain
 from ..base.paths import set_permissions
-from ..base.untrusted import read_varint
+from ..formats.protobuf import read_varint
 from ..net.ports import probe_ports
 
 DATABASE, PEERS = "vault.db", Path("raft", "peers.json")

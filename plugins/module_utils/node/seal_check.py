@@ -9,6 +9,7 @@ it opens no listener, so it works beside a running server and leaves a stopped s
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import time
@@ -24,10 +25,11 @@ from ..base.owned_files import Content, put
 from ..base.paths import set_up_directory
 from ..base.redaction import Redactor, hide_in_file, list_values, mask_values
 from ..base.untrusted import MAX_BYTES, load_json
-from ..vault.products import read_variable
+from ..vault.configuration import Configuration, parse_environment
+from ..vault.seal import Seal
 from .check_results import FAILED, NOT_CHECKED, PASSED
 from .checks import check_kms
-from .server_config import has_key, read_config, read_files, read_options
+from .server_config import ServerConfig, has_key, list_config_paths, read_own_configuration, summarize
 from .server_process import ServerProcess
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
@@ -51,6 +53,15 @@ class _Unit(NamedTuple):
     server: ServerProcess
     variables: dict[str, str]
     properties: list[str]
+    config: Configuration
+
+    @property
+    def seals(self) -> list[Seal]:
+        return self.config.list_seals(self.server.environment)
+
+    @property
+    def settings(self) -> ServerConfig:
+        return summarize(self.config, self.server.environment, self.seals[0].type)
 
 
 def check_seal(run: Run, service: str, server: ServerProcess | None, key_ids: Sequence[str]) -> dict[str, str]:
@@ -64,13 +75,13 @@ def check_seal(run: Run, service: str, server: ServerProcess | None, key_ids: Se
     """
     try:
         unit = _read_unit(run, service, server)
-        result, detail = _check_access(run, unit) if _may_have_seal(unit.server) else (PASSED, "")
+        result, detail = _check_access(run, unit) if unit.seals else (PASSED, "")
     except (CustodesError, OSError, ValueError) as error:
         return {"result": NOT_CHECKED, "detail": f"Cannot check the seal of {service}: {str(error).rstrip('.')}"}
     if result == FAILED and (setting := _NOT_COPIED.search(run(["systemctl", "cat", "--", service])[1])):
         result, detail = NOT_CHECKED, f"The check lacks the setting {setting[1]} of {service}. {detail}"
     if result == PASSED and any(key_ids):
-        result, detail = _compare_keys(unit.server, [*filter(None, key_ids)], detail)
+        result, detail = _compare_keys(unit, [*filter(None, key_ids)], detail)
     return {"result": result, "detail": detail or "The seal is Shamir, so the server needs key shares and no seal key"}
 
 
@@ -89,25 +100,25 @@ def _read_unit(run: Run, service: str, server: ServerProcess | None) -> _Unit:
         # systemd reads the file for the check. These values only serve to compare key IDs and to hide secrets.
         with suppress(FileNotFoundError):
             content = read_regular(Path(path).resolve(), MAX_BYTES).decode(errors="replace")
-            for name, quoted, bare in re.findall(r'(?m)^[ \t]*(\w+)[ \t]*=[ \t]*(?:"((?:[^"\\]|\\.)*)"|(.*))', content):
-                environment[name] = re.sub(r"\\(.)", r"\1", quoted) or bare.strip("' \t\r")
+            environment.update(parse_environment(content))
     # A running server shows its arguments with the unit's variables expanded.
     arguments = [command[1], *(server.arguments[1:] if server else ["server", *command[2].split()])]
-    return _Unit(ServerProcess(0, 0, [], arguments, environment), variables, properties)
+    process = ServerProcess(0, 0, [], arguments, environment, _get_directory(shown))
+    return _Unit(process, variables, properties, read_own_configuration(process))
 
 
-def _may_have_seal(server: ServerProcess) -> bool:
-    with suppress(OSError, ValueError):
-        if config := "\n".join(read_files(server.arguments)):
-            return bool(re.search(r'\bseal[\s"={]', config)) or any("SEAL_TYPE" in name for name in server.environment)
-    return True
+def _get_directory(shown: dict[str, str]) -> str:
+    directory = shown.get("WorkingDirectory", "").lstrip("!-")
+    if directory == "~":
+        return os.path.expanduser(f"~{shown.get('User') or 'root'}")
+    return directory or "/"
 
 
 def _check_access(run: Run, unit: _Unit) -> tuple[str, str]:
     """Return the result and its detail, which is empty for a Shamir seal. Raises CustodesError."""
     output = _diagnose(run, unit)
     if output is None:
-        return _explain_timeout(unit.server)
+        return _explain_timeout(unit)
     checks: dict[str, dict[str, Any]] = {}
     with suppress(ValueError):
         # The report is indented, and log lines surround it.
@@ -116,9 +127,9 @@ def _check_access(run: Run, unit: _Unit) -> tuple[str, str]:
         checks = {check["name"]: check for check in report.get("children", ())}
         output = " ".join(_list_failures(report))
     if failures := [message for name in (_CREATE, _ENCRYPT) for message in _list_failures(checks.get(name, {}))]:
-        return FAILED, f"The server cannot use its seal: {_quote(failures[0], unit.server)}"
+        return FAILED, f"The server cannot use its seal: {_quote(failures[0], unit)}"
     if _CREATE not in checks:
-        raise RecoveryError(f"operator diagnose did not reach the seal: {_quote(output, unit.server) or 'no output'}")
+        raise RecoveryError(f"operator diagnose did not reach the seal: {_quote(output, unit) or 'no output'}")
     encryption = checks.get(_ENCRYPT, {})
     if encryption.get("status") == "ok":
         return PASSED, "The server encrypted and decrypted a value with its seal key"
@@ -129,9 +140,7 @@ def _check_access(run: Run, unit: _Unit) -> tuple[str, str]:
 
 def _diagnose(run: Run, unit: _Unit) -> str | None:
     """Return the output of ``operator diagnose``, or None if it took too long. Raises CustodesError."""
-    configs = re.findall("\0--?config[=\0]([^\0]+)", "\0".join(unit.server.arguments))
-    if not configs:
-        raise RecoveryError("its command line has no -config")
+    configs = list_config_paths(unit.server.arguments)
     with validation_directory("seal-check-", RecoveryError) as stage:
         set_up_directory(stage, 0o711)
         put(f"{stage}/storage.hcl", Content(b'storage "inmem" {}\ndisable_mlock = true\n', 0o644))
@@ -161,23 +170,20 @@ def _diagnose(run: Run, unit: _Unit) -> str | None:
     return output
 
 
-def _explain_timeout(server: ServerProcess) -> tuple[str, str]:
+def _explain_timeout(unit: _Unit) -> tuple[str, str]:
     """Return FAILED if the KMS does not answer this process either. A slow host alone proves nothing."""
     detail = f"The server did not load its seal within {TIMEOUT} s"
-    seal_type = next(iter(read_options(server)[1]), "")
-    address = read_variable(server.environment, "ADDR") if seal_type == "transit" else None
-    url = read_config(server, seal_type).kms_url or address
-    uses_proxy = any(name.lower() in ("https_proxy", "http_proxy") for name in server.environment)
+    url = unit.settings.kms_url
+    uses_proxy = any(name.lower() in ("https_proxy", "http_proxy") for name in unit.server.environment)
     if url and not uses_proxy and (problem := check_kms(url).get("problem")):
-        return FAILED, f"{detail}, and its KMS does not answer: {_quote(f'{url}: {problem}', server)}"
+        return FAILED, f"{detail}, and its KMS does not answer: {_quote(f'{url}: {problem}', unit)}"
     return NOT_CHECKED, detail
 
 
-def _compare_keys(server: ServerProcess, key_ids: Sequence[str], detail: str) -> tuple[str, str]:
+def _compare_keys(unit: _Unit, key_ids: Sequence[str], detail: str) -> tuple[str, str]:
     if not detail:
         return FAILED, f"The snapshot was sealed with the key {key_ids[0]}, but the server has a Shamir seal"
-    seal_type = next(iter(read_options(server)[1]), "")
-    keys = read_config(server, seal_type).key_ids
+    seal_type, keys = unit.seals[0].type, unit.settings.key_ids
     matches = {key_id: has_key(keys, key_id, seal_type) for key_id in key_ids}
     for key_id in (key_id for key_id, match in matches.items() if match is False):
         difference = f"The snapshot was sealed with the key {key_id}, but the server has the key {', '.join(keys)}"
@@ -194,7 +200,8 @@ def _list_failures(check: dict[str, Any]) -> Iterator[str]:
         yield from _list_failures(child)
 
 
-def _quote(text: str, server: ServerProcess) -> str:
-    hidden = [value for name, value in server.environment.items() if not re.search("REGION|ENDPOINT|_ADDR$", name)]
-    text = Redactor(read_options(server)[1]).text(mask_values(text, list_values(hidden)))
+def _quote(text: str, unit: _Unit) -> str:
+    hidden = [value for name, value in unit.server.environment.items() if not re.search("REGION|ENDPOINT|_ADDR$", name)]
+    options = {str(number): dict(seal.options) for number, seal in enumerate(unit.seals)}
+    text = Redactor(options).text(mask_values(text, list_values(hidden)))
     return " ".join(hide_in_file(text, is_message=True).split())[:600].rstrip(".")

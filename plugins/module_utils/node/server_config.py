@@ -1,22 +1,24 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the seal, audit stanzas and plugin directory from the configuration of a running server, without its secrets."""
+"""Find and read the configuration files of a server. Source of their order: command/server/config.go."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator, Sequence
+import os
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from ..base.files import read_regular
-from ..base.untrusted import MAX_BYTES, load_json
-from ..vault.config_changes import read_settings, read_stanzas
+from ..base.errors import RecoveryError, VaultConfigError
+from ..base.files import explain, read_regular
+from ..base.untrusted import check_types
+from ..formats.hcl import MAX_LENGTH
+from ..vault.configuration import Configuration
 from ..vault.products import read_variable
-from .server_process import ServerProcess
+from .server_process import ServerProcess, run_as_server
 
+_FLAGS = ("-config", "--config")
 _KEY_OPTIONS = {
     "awskms": {"kms_key_id": "AWSKMS_SEAL_KEY_ID"},
     "gcpckms": {"crypto_key": "GCPCKMS_SEAL_CRYPTO_KEY"},
@@ -26,7 +28,7 @@ _KEY_OPTIONS = {
 
 
 class ServerConfig(NamedTuple):
-    """Settings of a server. Unknown values are empty. `readable` is False if a file could not be read."""
+    """Settings of a server, without secrets. Unknown values are empty."""
 
     readable: bool
     plugin_directory: str = ""
@@ -35,50 +37,51 @@ class ServerConfig(NamedTuple):
     audit_stanzas: Sequence[str] = ()
 
 
-def read_config(server: ServerProcess, seal_type: str) -> ServerConfig:
-    """Return the settings from the HCL or JSON files in the server's ``-config`` arguments. Raises nothing."""
-    settings: dict[str, Any] = {}
-    seal: dict[str, Any] = {}
-    stanzas: list[str] = []
-    with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
-        for text in read_files(server.arguments):
-            if text.lstrip().startswith("{"):
-                settings.update(content := load_json(text))
-                stanzas += _list_audit_stanzas(content.get("audit"))
-                seal.update(merge_block(merge_block(settings.get("seal")).get(seal_type)))
-            else:
-                settings.update(read_settings(text))
-                stanzas += [header for header in read_stanzas(text) if header.startswith("audit")]
-                seal.update(read_stanzas(text).get(f'seal "{seal_type}"', {}))
-        options = _KEY_OPTIONS.get(seal_type, {}).items()
-        key_ids = [str(read_variable(server.environment, name) or seal.get(option, "")) for option, name in options]
-        if any("://" in key_id for key_id in key_ids):
-            key_ids = []
-        url = server.environment.get("AWS_KMS_ENDPOINT") or seal.get("endpoint") or seal.get("address")
-        region = seal.get("region") or server.environment.get("AWS_REGION")
-        if not url and region and seal_type == "awskms":
-            url = f"https://kms.{region}.amazonaws.com"
-        return ServerConfig(
-            bool(settings), str(settings.get("plugin_directory", "")), [*filter(None, key_ids)], url or "", stanzas
-        )
-    return ServerConfig(readable=False)
+def read_configuration(server: ServerProcess) -> Configuration:
+    """Return the configuration in the files of a running server. Raises VaultConfigError."""
+    if _has_other_root(server) and (texts := _read_as_server(server)):
+        return Configuration(texts)
+    try:
+        texts = _read_files(server)
+    except OSError as error:
+        # The files may be in a private mount, or behind a link of the server's user, which root does not follow.
+        texts = _read_as_server(server)
+        if not texts:
+            raise _make_error(error) from error
+    return Configuration(texts)
 
 
-def read_options(server: ServerProcess) -> tuple[dict[str, Any], dict[str, dict[str, Any]]]:
-    """Return the options of a server, and those of each seal by its type. They may be secret. Raises nothing."""
-    settings: dict[str, Any] = {}
-    seals: dict[str, dict[str, Any]] = {}
-    with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
-        for text in read_files(server.arguments):
-            if text.lstrip().startswith("{"):
-                content = load_json(text)
-                settings.update({**content, **merge_block(merge_block(content.get("storage")).get("raft"))})
-                seals.update({kind: merge_block(seal) for kind, seal in merge_block(content.get("seal")).items()})
-            else:
-                settings.update(read_settings(text))
-                stanzas = read_stanzas(text).items()
-                seals.update({header.split('"')[1]: seal for header, seal in stanzas if header.startswith("seal")})
-    return settings, seals
+def read_own_configuration(server: ServerProcess) -> Configuration:
+    """Return the configuration as this process sees the files. The server need not run. Raises VaultConfigError."""
+    try:
+        return Configuration(_read_files(server))
+    except OSError as error:
+        raise _make_error(error) from error
+
+
+def list_config_paths(arguments: Sequence[str]) -> list[str]:
+    """Return the values of ``-config`` in a command line."""
+    paths, remaining = [], iter(arguments)
+    for argument in remaining:
+        flag, equals, value = argument.partition("=")
+        if flag in _FLAGS:
+            paths.append(value if equals else next(remaining, ""))
+    return [path.strip() for path in paths if path]
+
+
+def summarize(config: Configuration, environment: Mapping[str, str], seal_type: str) -> ServerConfig:
+    """Return the settings that a snapshot with this type of seal depends on."""
+    seal = next((seal.options for seal in config.list_seals(environment) if seal.type == seal_type), {})
+    options = _KEY_OPTIONS.get(seal_type, {}).items()
+    key_ids = [str(read_variable(environment, name) or seal.get(option, "")) for option, name in options]
+    if any("://" in key_id for key_id in key_ids):
+        key_ids = []
+    url = str(seal.get("endpoint") or seal.get("address") or "")
+    if not url and seal.get("region") and seal_type == "awskms":
+        url = f"https://kms.{seal['region']}.amazonaws.com"
+    return ServerConfig(
+        True, config.get_text("plugin_directory"), [*filter(None, key_ids)], url, [*config.audit_devices]
+    )
 
 
 def has_key(configured: Sequence[str], key_id: str, seal_type: str) -> bool | None:
@@ -92,23 +95,54 @@ def has_key(configured: Sequence[str], key_id: str, seal_type: str) -> bool | No
     return key_id in keys if seal_type == "static" else any(key.split("/")[-1] in key_id.split("/") for key in keys)
 
 
-def read_files(arguments: Sequence[str]) -> Iterator[str]:
-    """Yield the content of each configuration file in a server's arguments. Raises OSError and ValueError."""
-    for path in map(Path, re.findall("\0--?config[=\0]([^\0]+)", "\0".join(arguments))):
-        files = sorted(file for file in path.iterdir() if file.suffix in (".hcl", ".json")) if path.is_dir() else [path]
-        yield from (read_regular(file, MAX_BYTES).decode() for file in files)
+def _read_files(server: ServerProcess) -> list[tuple[str, str]]:
+    """Return the path and the text of each file. Raises OSError."""
+    texts = []
+    for path in _list_files(server):
+        try:
+            texts.append((path, read_regular(path, MAX_LENGTH).decode(errors="surrogateescape")))
+        except OSError as error:
+            raise OSError(error.errno, explain(error), path) from error
+    if not texts:
+        raise OSError(0, "they name no file", "the -config arguments")
+    return texts
 
 
-def _list_audit_stanzas(block: Any) -> list[str]:
-    kinds = [item for part in _list_parts(block) for item in part.items()]
-    return [f'audit "{kind}" "{path.strip("/")}"' for kind, devices in kinds for path in merge_block(devices)]
+def _list_files(server: ServerProcess) -> Iterator[str]:
+    paths = [os.path.join(server.directory, path) for path in list_config_paths(server.arguments)]
+    listings = {path: _list_directory(path) for path in paths if os.path.isdir(path)}
+    listed = {os.path.abspath(file) for files in listings.values() for file in files}
+    for path in paths:
+        if path in listings:
+            yield from listings[path]
+        elif os.path.abspath(path) not in listed:
+            yield path
 
 
-def merge_block(block: Any) -> dict[str, Any]:
-    """Return a configuration block as one dict."""
-    return {name: value for part in _list_parts(block) for name, value in part.items()}
+def _list_directory(path: str) -> list[str]:
+    # The server takes the order of the file system, although its manual promises the alphabetical order.
+    names = [name for name in os.listdir(path) if name.endswith((".hcl", ".json")) and not name.startswith(".#")]
+    files = [os.path.join(path, name) for name in names]
+    return [file for file in files if not os.path.isdir(file)]
 
 
-def _list_parts(block: Any) -> list[Any]:
-    """Return the objects of a block. In HCL's JSON syntax, a block is an object or a list of objects."""
-    return block if isinstance(block, list) else [block or {}]
+def _read_as_server(server: ServerProcess) -> list[tuple[str, str]]:
+    """Return the result of `_read_files` with the server's user and mounts, or nothing if that fails."""
+    with suppress(RecoveryError, ValueError):
+        texts = run_as_server(server, lambda: _read_files(server._replace(directory="")))
+        check_types(texts, [[str]])
+        return list(dict(texts).items())
+    return []
+
+
+def _has_other_root(server: ServerProcess) -> bool:
+    with suppress(OSError):
+        return not os.path.samefile(f"/proc/{server.pid}/root", "/")
+    return False
+
+
+def _make_error(error: OSError) -> VaultConfigError:
+    return VaultConfigError(
+        f"Cannot read the server configuration in {error.filename}: {explain(error)}. Check the server's command line "
+        "and its files."
+    )

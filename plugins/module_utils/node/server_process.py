@@ -27,13 +27,14 @@ _PR_SET_NO_NEW_PRIVS = 38
 
 
 class ServerProcess(NamedTuple):
-    """A running Vault or OpenBao server. `groups` begins with its primary group."""
+    """A running Vault or OpenBao server. `groups` begins with its primary group, and it works in `directory`."""
 
     pid: int
     uid: int
     groups: list[int]
     arguments: list[str]
     environment: dict[str, str]
+    directory: str = ""
 
 
 def find_server(main_pid: int, port: int) -> ServerProcess:
@@ -187,7 +188,8 @@ def _read_process(pid: int) -> ServerProcess | None:
         if arguments.split("\0")[1:2] == ["server"]:
             groups = [int(group) for group in (fields["Gid"][0], *fields["Groups"])]
             variables = dict(item.partition("=")[::2] for item in environment.split("\0"))
-            return ServerProcess(pid, int(fields["Uid"][0]), groups, arguments.split("\0"), variables)
+            directory = str((proc / "cwd").readlink())
+            return ServerProcess(pid, int(fields["Uid"][0]), groups, arguments.split("\0"), variables, directory)
     return None
 
 

@@ -5,21 +5,20 @@
 
 from __future__ import annotations
 
-import json
 import os
-import re
-from collections.abc import Iterator, Mapping
-from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
-from ..base.untrusted import load_json
-from ..vault.config_changes import read_blocks
-from ..vault.products import read_variable
+from ..formats import hcl
+from ..vault.configuration import Configuration
 from ..vault.seal import Seal
-from .server_config import merge_block, read_files, read_options
 from .server_process import ServerProcess
 
 _AWS_FILES = {"AWS_SHARED_CREDENTIALS_FILE": ".aws/credentials", "AWS_CONFIG_FILE": ".aws/config"}
+_PATH_OPTIONS = (
+    *("tls_ca_cert", "tls_ca_cert_dir", "tls_client_cert", "tls_client_key"),
+    *("credentials", "cert_path", "shared_creds_filename", "web_identity_token_file"),
+)
 
 
 def get_program(server: ServerProcess) -> str:
@@ -27,67 +26,45 @@ def get_program(server: ServerProcess) -> str:
     return os.path.realpath(f"/proc/{server.pid}/exe").removesuffix(" (deleted)")
 
 
-def read_seals(server: ServerProcess) -> dict[str, Seal]:
-    """Return each seal of the configuration and of the environment by its type."""
-    stanzas = read_options(server)[1]
-    if kind := read_variable(server.environment, "SEAL_TYPE"):
-        stanzas.setdefault(kind, {})
+def read_seals(server: ServerProcess, config: Configuration) -> dict[str, Seal]:
+    """Return each seal of the configuration and of the environment by its type, the one in use first."""
     # The AWS SDK looks into the home directory, and another node has another one.
     paths = {name: os.path.join(server.environment.get("HOME", "/"), file) for name, file in _AWS_FILES.items()}
     environment = {name: path for name, path in paths.items() if os.path.isfile(path)}
     environment.update(server.environment)
-    return {kind: Seal.resolve(kind, stanza, environment) for kind, stanza in stanzas.items()}
+    seals: dict[str, Seal] = {}
+    for seal in config.list_seals(environment):
+        options = {name: _make_absolute(name, value, server.directory) for name, value in seal.options.items()}
+        seals.setdefault(seal.type, replace(seal, options=options))
+    return seals
 
 
-def read_plugin_config(server: ServerProcess) -> str:
+def _make_absolute(option: str, value: Any, directory: str) -> Any:
+    """Return the value of a seal's option for a node that works in another directory."""
+    text = str(value)
+    path = os.path.join(directory, text.removeprefix("file://"))
+    if text.startswith("file://"):
+        return f"file://{path}"
+    return path if option in _PATH_OPTIONS and text and os.path.exists(path) else value
+
+
+def read_plugin_config(server: ServerProcess, config: Configuration) -> str:
     """Return the HCL for the server's plugins, its KMS plugin and its license."""
-    settings = read_options(server)[0]
-    names = [name for name in ("plugin_directory", "license_path") if settings.get(name)]
-    lines = [f"{name} = {json.dumps(settings[name])}" for name in names]
-    return "".join(f"{text}\n" for text in (*lines, *_read_stanzas(server, "plugin", "kms")))
+    parts = []
+    for name in ("plugin_directory", "license_path"):
+        if path := config.get_text(name):
+            absolute = os.path.join(server.directory, path)
+            parts.append(f"{name} = {hcl.format_scalar(absolute)}\n")
+    parts += [hcl.format_item(stanza.item) for stanza in config.kms_plugins]
+    return "".join(parts)
 
 
-def read_audit_config(server: ServerProcess) -> str:
+def read_audit_config(config: Configuration) -> str:
     """Return the HCL for OpenBao's audit devices."""
-    return "".join(f"{text}\n" for text in _read_stanzas(server, "audit"))
+    return "".join(hcl.format_item(stanza.item) for stanza in config.list_stanzas("audit"))
 
 
-def _read_stanzas(server: ServerProcess, keyword: str, kind: str = "") -> list[str]:
-    """Return the stanzas ``KEYWORD "KIND" "NAME"`` as HCL. Without a kind, return those of all kinds."""
-    stanzas: list[str] = []
-    with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
-        for text in read_files(server.arguments):
-            if text.lstrip().startswith("{"):
-                stanzas += _convert_json(load_json(text).get(keyword), keyword, kind)
-            else:
-                stanzas += read_blocks(text, rf'{keyword}\s+"{kind}"' if kind else keyword)
-    return stanzas
-
-
-def _convert_json(block: Any, keyword: str, wanted_kind: str) -> Iterator[str]:
-    for part in block if isinstance(block, list) else [block or {}]:
-        for kind, stanzas in part.items():
-            for name, body in merge_block(stanzas).items() if wanted_kind in ("", kind) else ():
-                yield f"{keyword} {json.dumps(kind)} {json.dumps(name)} {_format_body(merge_block(body))}"
-
-
-def _format_body(body: Mapping[str, Any]) -> str:
-    lines = [
-        f"{name} {_format_body(value)}" if isinstance(value, dict) else f"{name} = {json.dumps(value)}"
-        for name, value in body.items()
-    ]
-    return "\n".join(["{", *lines, "}"])
-
-
-def list_stanza_kinds(server: ServerProcess) -> list[str]:
+def list_stanza_kinds(config: Configuration) -> list[str]:
     """Return the stanzas that need a built-in backend, such as ``service_registration consul``."""
-    kinds: list[str] = []
-    with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
-        for text in read_files(server.arguments):
-            for keyword in ("storage", "ha_storage", "service_registration"):
-                if text.lstrip().startswith("{"):
-                    names = list(merge_block(load_json(text).get(keyword)))
-                else:
-                    names = re.findall(rf'(?m)^\s*{keyword}\s+"?(\w+)', text)
-                kinds += [f"{keyword} {name}" for name in names]
-    return kinds
+    stanzas = {keyword: config.get_stanza(keyword) for keyword in ("storage", "ha_storage", "service_registration")}
+    return [f"{keyword} {stanza.type}" for keyword, stanza in stanzas.items() if stanza]

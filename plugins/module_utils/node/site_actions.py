@@ -29,7 +29,7 @@ from .origin_query import query_nodes
 from .peers_json import write_peers
 from .raft_data import DATABASE, back_up_data, is_in_use, read_peers, wait_until_closed
 from .seal_check import check_seal
-from .server_config import read_options
+from .server_config import read_configuration
 from .server_process import ServerProcess, find_data_directory, find_server, find_unit, list_ports, read_main_pid
 
 ACTIONS = (
@@ -133,7 +133,7 @@ class SiteNode:
 
     def _read_node_id(self, server: ServerProcess | None) -> str:
         node_id = server and (
-            read_variable(server.environment, "RAFT_NODE_ID") or read_options(server)[0].get("node_id")
+            read_variable(server.environment, "RAFT_NODE_ID") or read_configuration(server).raft_options.get("node_id")
         )
         with suppress(OSError, CustodesError):
             # Without the setting, the server creates this file.

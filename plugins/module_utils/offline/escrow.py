@@ -35,7 +35,7 @@ from ..snapshot.manifest import Manifest, Origin, check_fields, known_dependenci
 from ..snapshot.names import time_in_name
 from ..snapshot.passport import get_passport
 from ..stores.base import Store
-from ..vault.config_changes import read_stanzas
+from ..vault.configuration import Configuration
 from ..vault.products import OPENBAO
 from ..vault.seal import Seal
 from .escrow_migration import EscrowNode, Stanza, Steps, migrate, verify_escrow
@@ -271,7 +271,7 @@ def _collect_failure(store: Store, failures: list[CustodesError]) -> Iterator[No
 
 def _check_audit_stanzas(source: ChosenSnapshot, extra_config: str) -> None:
     """Raise EscrowError if the ephemeral OpenBao node would remove audit devices from the copy."""
-    manifest, stanzas = source["manifest"] or {}, read_stanzas(extra_config)
+    manifest, stanzas = source["manifest"] or {}, Configuration.parse(extra_config).audit_devices
     expected = manifest.get("audit_stanzas")
     missing = ", ".join(stanza for stanza in expected or () if stanza not in stanzas)
     if expected is None and manifest.get("product") == OPENBAO and "audit" in source["key_counts"] and not stanzas:
@@ -286,7 +286,7 @@ def _check_audit_stanzas(source: ChosenSnapshot, extra_config: str) -> None:
 
 def _list_audit_devices(source: ChosenSnapshot, extra_config: str) -> list[dict[str, str]]:
     devices = known_dependencies(source["manifest"] or {})["audit_devices"] or ()
-    return [*read_stanzas(extra_config).values(), *devices]
+    return [*Configuration.parse(extra_config).audit_devices.values(), *devices]
 
 
 def _check_audit_paths(source: ChosenSnapshot, extra_config: str) -> None:

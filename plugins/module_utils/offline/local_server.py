@@ -17,6 +17,7 @@ from typing import Any
 from ..backup.history import History
 from ..base.errors import RestoredNodeError
 from ..base.settings import Kind, read
+from ..node.server_config import read_configuration
 from ..node.server_process import find_server_unit
 from ..node.server_seal import get_program, read_plugin_config, read_seals
 from ..vault.client import VaultClient
@@ -73,7 +74,8 @@ class LocalServer:
     def complete(self, options: NodeOptions) -> NodeOptions:
         """Return the options with the server's program, seal and plugins. Raises CustodesError."""
         process, _unit = find_server_unit(_run, self.service, self.port)
-        seals = read_seals(process)
+        config = read_configuration(process)
+        seals = read_seals(process, config)
         reported = (self._read_health().seal or {}).get("type")
         # An old server reports only that it unseals itself.
         seal = seals.get(reported or next(iter(seals), ""))
@@ -87,7 +89,7 @@ class LocalServer:
             environment=seal.environment,
             allowed_hosts=[*options.allowed_hosts, *seal.list_metadata_hosts()],
             vault_binary=get_program(process),
-            extra_config=read_plugin_config(process),
+            extra_config=read_plugin_config(process, config),
         )
 
     def _read_health(self) -> NodeHealth:

@@ -43,7 +43,7 @@ from ..snapshot.passport import Passport
 from ..stores.base import Store
 from ..vault import auth, operator
 from ..vault.client import VaultClient
-from ..vault.config_changes import read_stanzas
+from ..vault.configuration import Configuration
 from ..vault.connection import Connection
 from ..vault.generate_root import generate_root
 from ..vault.health import NodeHealth, read_health
@@ -226,7 +226,7 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
             else Sandbox(stack, directory, options.list_allowed(seal), paths, seal.get_proxy)
         )
         devices = known_dependencies(manifest)["audit_devices"] or []
-        sandbox.discard_audit_logs([*read_stanzas(options.extra_config).values(), *devices])
+        sandbox.discard_audit_logs([*Configuration.parse(options.extra_config).audit_devices.values(), *devices])
         node = _RestoredNode(sandbox, directory, options)
         seconds: dict[str, float] = {}
         steps: dict[str, Callable[[], None]] = {

@@ -21,7 +21,7 @@ from ..base.errors import RestoredNodeError
 from ..base.memory_files import write_to_memory
 from ..base.paths import make_directory, open_private_directory
 from ..base.text import shorten_output
-from ..vault.config_changes import read_settings
+from ..vault.configuration import Configuration
 from ..vault.seal import Seal
 from .network import NO_NAMESPACES, Address, Network, drain, parse_address, serve
 
@@ -64,8 +64,8 @@ def find_obstacle() -> str:
 
 def list_needed_paths(seal: Seal, extra_config: str) -> list[str]:
     """Return the paths of this host that a seal and the rest of a configuration name, and that a sandbox lacks."""
-    settings = read_settings(extra_config)
-    named = [*seal.list_files(), *(settings.get(name, "") for name in ("plugin_directory", "license_path"))]
+    config = Configuration.parse(extra_config)
+    named = [*seal.list_files(), *(config.get_text(name) for name in ("plugin_directory", "license_path"))]
     system = tuple(f"{path}/" for path in SYSTEM_PATHS)
     # A link in a directory of the system is already there, but its target may not be.
     paths = [os.path.realpath(path) if path.startswith(system) else path for path in named if os.path.isabs(path)]

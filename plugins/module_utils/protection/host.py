@@ -16,19 +16,20 @@ from typing import Any, TypedDict
 
 from ..backup.history import History, read_history
 from ..backup.objective import Deployed
-from ..base.errors import FileError, RecoveryError
+from ..base.errors import FileError, RecoveryError, VaultConfigError
 from ..base.files import read_json, read_secret
 from ..base.text_files import select_certificates
 from ..node.agent_environment import Python, describe_python
 from ..node.agent_files import SavedFile, save_files
 from ..node.agent_jobs import SECRET_ID
 from ..node.own_addresses import list_own_addresses
-from ..node.server_config import read_options
+from ..node.server_config import read_configuration
 from ..node.server_process import find_data_directory, find_server_unit
 from ..node.server_seal import get_program, list_stanza_kinds, read_audit_config, read_plugin_config, read_seals
 from ..offline.sandbox import find_obstacle
 from ..stores import open_store
 from ..stores.options import parse_stores
+from ..vault.configuration import Configuration
 from ..vault.products import parse_version, read_variable
 from ..vault.sites import RECORD_FILE, STAGE_DIRECTORY
 
@@ -48,6 +49,7 @@ class Server(TypedDict, total=False):
         seal_ca: the certificates with which a transit seal verifies its cluster.
         plugin_config, audit_config: parts of the server's configuration, as HCL.
         stanzas: see `list_stanza_kinds`.
+        config_problem: why the configuration cannot be read, or "". The values from it are then unknown.
         is_in_container: whether the paths of the server mean other files on this host.
     """
 
@@ -62,6 +64,7 @@ class Server(TypedDict, total=False):
     plugin_config: str
     audit_config: str
     stanzas: list[str]
+    config_problem: str
     is_in_container: bool
 
 
@@ -198,7 +201,11 @@ def _inspect_server(run: Run, service: str | None, port: int) -> Server:
         process, unit = find_server_unit(run, service, port)
     except RecoveryError:
         return {}
-    settings, seals, program = read_options(process)[0], read_seals(process), get_program(process)
+    try:
+        config, config_problem = read_configuration(process), ""
+    except VaultConfigError as error:
+        config, config_problem = Configuration([]), str(error)
+    seals, program = read_seals(process, config), get_program(process)
     certificates = [_read_text(str(seal.options.get("tls_ca_cert") or os.devnull)) for seal in seals.values()]
     is_same_program = False
     with suppress(OSError):
@@ -208,12 +215,13 @@ def _inspect_server(run: Run, service: str | None, port: int) -> Server:
         "program": program,
         "port": port,
         "data_path": find_data_directory(process) or "",
-        "api_addr": read_variable(process.environment, "API_ADDR") or str(settings.get("api_addr") or ""),
-        "node_id": read_variable(process.environment, "RAFT_NODE_ID") or str(settings.get("node_id") or ""),
+        "api_addr": read_variable(process.environment, "API_ADDR") or config.api_addr,
+        "node_id": read_variable(process.environment, "RAFT_NODE_ID") or str(config.raft_options.get("node_id", "")),
         "seals": {kind: seal.public_options for kind, seal in seals.items()},
         "seal_ca": select_certificates("".join(certificates)),
-        "plugin_config": read_plugin_config(process),
-        "audit_config": read_audit_config(process),
-        "stanzas": list_stanza_kinds(process),
+        "plugin_config": read_plugin_config(process, config),
+        "audit_config": read_audit_config(config),
+        "stanzas": list_stanza_kinds(config),
+        "config_problem": config_problem,
         "is_in_container": not is_same_program,
     }

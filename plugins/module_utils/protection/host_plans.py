@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import cast
 
+from ..vault.configuration import Configuration
 from ..vault.own_objects import RESTORE_TEST
 from ..vault.seal import METADATA_SERVICE
 from ..vault.sites import SiteRecord
@@ -62,7 +63,7 @@ def describe_seal(cluster: Cluster, ca_file: str) -> Options:
         options["tls_ca_cert"] = ca_file
     node: Options = {"seal_options": options} if options else {}
     plugin_config = cluster.server.get("plugin_config", "")
-    if 'plugin "kms"' in " ".join(plugin_config.split()):
+    if Configuration.parse(plugin_config).kms_plugins:
         node["extra_config"] = plugin_config
     return node
 

@@ -20,11 +20,12 @@ from pathlib import Path
 
 from ..base.errors import SnapshotMismatchError
 from ..base.files import new_file
-from ..base.untrusted import load_json, read_varint
+from ..base.untrusted import load_json
+from ..formats.protobuf import encode_field, encode_varint, read_field, read_varint
 from .archive import META, READ_SIZE, STATE, SUMS, SnapshotInfo, SnapshotReader
 from .compression import GZIP_ERRORS, ChunkFile, unwrap
 from .keys import Keys
-from .passport import RECOVERY, SEAL, STORED_KEYS, read_field
+from .passport import RECOVERY, SEAL, STORED_KEYS
 
 _REPLACED = (STORED_KEYS, SEAL)
 _REMOVED = RECOVERY
@@ -134,14 +135,8 @@ def _read_length_prefix(file: gzip.GzipFile) -> bytes:
 
 def _encode_entry(name: bytes, value_field: bytes) -> bytes:
     """See counts.py for the format."""
-    message = b"\x0a" + _encode_varint(len(name)) + name + value_field
-    return _encode_varint(len(message)) + message
-
-
-def _encode_varint(number: int) -> bytes:
-    if number < 128:
-        return bytes([number])
-    return bytes([number & 127 | 128]) + _encode_varint(number >> 7)
+    message = encode_field(1, name) + value_field
+    return encode_varint(len(message)) + message
 
 
 def _format_header(member: tarfile.TarInfo, size: int) -> bytes:

@@ -12,7 +12,8 @@ by Vault's barrier.
 from __future__ import annotations
 
 from ..base.errors import SnapshotCorruptError
-from ..base.untrusted import DataError, read_varint
+from ..base.untrusted import DataError
+from ..formats.protobuf import read_varint
 from .passport import KEY_ENTRIES, MAX_KEY_ENTRY_BYTES, PREFIXES, PassportCollector
 
 # physical/raft/snapshot.go reads with NewDelimitedReader(file, math.MaxInt32); bolt's MaxKeySize bounds the key.

@@ -10,9 +10,10 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from ..formats.protobuf import read_field
 from .archive import READ_SIZE, SnapshotReader
 from .key_check import decrypt_root_key, opens_entry
-from .passport import KEYRING, STORED_KEYS, Passport, read_field
+from .passport import KEYRING, STORED_KEYS, Passport
 
 
 @dataclass(frozen=True)

@@ -15,7 +15,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, TypedDict
 
-from ..base.untrusted import MAX_ITEMS, load_json, read_varint, sanitize
+from ..base.untrusted import MAX_ITEMS, load_json, sanitize
+from ..formats.protobuf import read_field
 from ..vault.products import OPENBAO, VAULT
 from .key_check import key_check_value
 
@@ -192,15 +193,3 @@ def secret_leases(passport: Passport) -> dict[str, int]:
 def is_root_lease_path(path: str) -> bool:
     """Return whether a lease path from a passport can be looked up in the root namespace."""
     return path not in ("", OTHER) and not path.startswith("namespaces/")
-
-
-def read_field(message: bytes, *numbers: int) -> bytes:
-    """Return a nested, length-delimited protobuf field. Raises IndexError (missing) or ValueError (malformed)."""
-    for number in numbers:
-        tag = start = end = 0
-        while tag != number << 3 | 2:
-            tag, start = read_varint(message, end, MAX_KEY_ENTRY_BYTES)
-            size, start = read_varint(message, start, MAX_KEY_ENTRY_BYTES)
-            end = start + size if tag & 7 else start
-        message = message[start:end]
-    return message

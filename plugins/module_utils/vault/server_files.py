@@ -25,7 +25,8 @@ from ..base.install import NOT_OURS, apply_changes, build_diff, validation_direc
 from ..base.owned_files import Change, Content, put, read
 from ..base.paths import set_up_directory
 from ..base.redaction import find_inline_secrets, hide_in_file
-from .config_changes import find_harmful_changes, hide_secrets
+from .config_changes import find_harmful_changes, hide_in_text, hide_secrets
+from .configuration import Configuration
 
 STAGE = "@STAGE@"
 """Placeholder for the temporary directory, which contains the certificate files and the `data` directory."""
@@ -191,10 +192,11 @@ class ServerFiles:
         path, old, new = change
         if new is None or path not in (self._desired.config.path, self._desired.unit.path):
             return build_diff(path, HIDDEN if old else "", f"{HIDDEN}new\n")
+        hide = hide_secrets if path == self._desired.config.path else hide_in_text
         # Hide a file that this collection did not write, because it may have secrets that `hide_secrets` does not know.
         if old and (old.uid != new.uid or (_MARKER in new.data and _MARKER not in old.data)):
-            return build_diff(path, NOT_OURS, hide_secrets(_decode(new)))
-        return build_diff(path, hide_secrets(_decode(old)), hide_secrets(_decode(new)))
+            return build_diff(path, NOT_OURS, hide(_decode(new)))
+        return build_diff(path, hide(_decode(old)), hide(_decode(new)))
 
     def _check_exposure(self, directory: Directory, managed: set[str]) -> None:
         """Raise VaultConfigError if opening a private directory would let every user read its other files."""
@@ -245,8 +247,13 @@ class ServerFiles:
     def _check_changes(self, files: Sequence[Change]) -> None:
         config, environment = self._desired.config, self._desired.environment
         old = {file.path: _decode(file.before) for file in files}
-        changes = find_harmful_changes(old[config.path], old[environment.path], config.content, environment.content)
-        if problems := " ".join(changes):
+        try:
+            before = Configuration.parse(old[config.path], "the installed file")
+            after = Configuration.parse(config.content, "the new file")
+            problems = " ".join(find_harmful_changes(before, old[environment.path], after, environment.content))
+        except VaultConfigError as error:
+            problems = str(error)
+        if problems:
             raise VaultConfigError(
                 f"Cannot change {config.path} on a node with data. {problems} The current configuration was not "
                 "touched. If the change is intended, set vault_server_protect_data to false for one run."

@@ -17,7 +17,8 @@ from typing import TypedDict
 from ..base.directories import open_directory
 from ..base.errors import FileError, VaultUnreachableError
 from ..base.files import explain
-from ..base.untrusted import DataError, load_json, read_varint
+from ..base.untrusted import DataError, load_json
+from ..formats.protobuf import read_varint
 from .bolt import read_values
 
 DATABASE = "vault.db"

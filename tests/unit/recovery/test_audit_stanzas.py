@@ -7,11 +7,10 @@
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_config import read_config
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import ServerProcess
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.requirements import (
     find_missing_stanzas,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration
 
 MAIN, SECOND = 'audit "file" "main"', 'audit "file" "second"'
 
@@ -24,10 +23,8 @@ MAIN, SECOND = 'audit "file" "main"', 'audit "file" "second"'
         json.dumps({"audit": {"file": {"main": {}, "second": {}}}}),
     ],
 )
-def test_reads_the_stanzas_of_hcl_and_json(text, tmp_path):
-    (tmp_path / "config").write_text(text)
-    server = ServerProcess(1, 0, [0], ["bao", "server", f"-config={tmp_path}/config"], {})
-    assert read_config(server, "static").audit_stanzas == [MAIN, SECOND]
+def test_reads_the_stanzas_of_hcl_and_json(text):
+    assert list(Configuration.parse(text).audit_devices) == [MAIN, SECOND]
 
 
 @pytest.mark.parametrize(

@@ -27,7 +27,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node.checks i
     creatable_directories,
     create_directory,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_config import ServerConfig, read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_config import (
+    ServerConfig,
+    read_configuration,
+    summarize,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import ServerProcess
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.diagnosis import explain_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.risks import find_risks
@@ -123,8 +127,9 @@ def test_reads_a_configuration_directory_without_secrets(tmp_path: Path) -> None
     (tmp_path / "a.hcl").write_text('plugin_directory = "/p"\n# plugin_directory = "/old"')
     (tmp_path / "b.json").write_text('{"seal": [{"awskms": {"kms_key_id": "a", "region": "eu", "secret_key": "s"}}]}')
     server = SERVER._replace(arguments=["vault", "server", f"-config={tmp_path}"])
-    assert read_config(server, "awskms") == (True, "/p", ["a"], "https://kms.eu.amazonaws.com", [])
-    assert read_config(server._replace(environment={"VAULT_AWSKMS_SEAL_KEY_ID": "b"}), "awskms").key_ids == ["b"]
+    config = read_configuration(server)
+    assert summarize(config, {}, "awskms") == (True, "/p", ["a"], "https://kms.eu.amazonaws.com", [])
+    assert summarize(config, {"VAULT_AWSKMS_SEAL_KEY_ID": "b"}, "awskms").key_ids == ["b"]
 
 
 def test_diagnosis_ignores_resolved_errors_and_hides_secrets() -> None:
@@ -178,7 +183,14 @@ def test_check_does_not_enter_a_process_that_reuses_the_id() -> None:
     "forged", [{"kms": 1}, {"kms": None}, {"plugins": [""]}, {"key_ids": [1]}, {"audit_devices": [1]}]
 )
 def test_forged_result_of_a_check_is_rejected(monkeypatch: pytest.MonkeyPatch, forged: dict[str, Any]) -> None:
-    result = {"audit_devices": [None], "plugins": [], "key_ids": [], "kms": {}, "audit_stanzas": None}
+    result = {
+        "audit_devices": [None],
+        "plugins": [],
+        "key_ids": [],
+        "kms": {},
+        "config_problem": "",
+        "audit_stanzas": None,
+    }
     monkeypatch.setattr(node_checks, "run_as_server", lambda *_arguments: result)
     assert node_checks.check_node(SERVER, "", {"audit_devices": [{}], "plugins": []}) == result
     result.update(forged)

@@ -10,6 +10,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.config_
     find_harmful_changes,
     hide_secrets,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration
 
 AUDIT = 'audit "file" "main" { options { file_path = "/a" } }\n'
 SEAL = 'seal "static" { current_key_id = "1", current_key = "env://K" }\n'
@@ -29,7 +30,9 @@ ROTATED = SEAL.replace('"1"', '"2", previous_key_id = "1", previous_key = "env:/
     ],
 )
 def test_seal_key_and_audit_stanzas_cannot_be_removed(config: str, environment: str, expected: str | None) -> None:
-    problems = " ".join(find_harmful_changes(AUDIT + SEAL, "K=s3cret", config, environment))
+    problems = " ".join(
+        find_harmful_changes(Configuration.parse(AUDIT + SEAL), "K=s3cret", Configuration.parse(config), environment)
+    )
     assert expected in problems if expected else not problems
     assert "s3cret" not in problems
 
