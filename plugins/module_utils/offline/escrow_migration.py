@@ -149,6 +149,12 @@ class EscrowNode(EphemeralNode):
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
         return self._sandbox.build_command(os.path.realpath(path), configs)
 
+    def wait_active(self) -> None:
+        """Wait until the node is active, and until its audit devices can log."""
+        super().wait_active()
+        if self._sandbox:
+            self._unblock_audit(self.client(), self._sandbox)
+
     def log_tail(self) -> str:
         """Return the last warnings and errors of Vault's log, without recognized secrets."""
         lines = self._read_log().splitlines()

@@ -38,11 +38,12 @@ CONNECT_SECONDS = 10.0
 _SOCKET_FACTORY = """
 import socket
 channel = socket.socket(fileno=0)
-while kind := channel.recv(1):
-    with socket.socket(socket.AF_INET, kind[0]) as new:
+while request := channel.recv(2):
+    with socket.socket(*request) as new:
         socket.send_fds(channel, [b"."], [new.fileno()])
 """
 _SET_FLAGS, _SET_ADDRESS, _SET_NETMASK, _UP = 0x8914, 0x8916, 0x891C, 1
+_LOOPBACK_INDEX, _FREEBIND = 1, 15
 
 Address = tuple[str, int]
 
@@ -96,10 +97,12 @@ class Network:
             reason = shorten_output(os.fsdecode(factory.communicate()[1])) or error.strerror
             raise RestoredNodeError(f"Cannot create a network namespace: {reason}. {NO_NAMESPACES}") from error
 
-    def create_socket(self, kind: int = socket.SOCK_STREAM) -> socket.socket:
-        """Return a new IPv4 socket in the namespace. Raises OSError."""
+    def create_socket(self, kind: int = socket.SOCK_STREAM, family: int = socket.AF_INET) -> socket.socket:
+        """Return a new socket in the namespace. Raises OSError."""
+        # A family that the kernel lacks must fail here, because it would end the process in the namespace.
+        socket.socket(family, kind).close()
         with self._lock:
-            self._channel.sendall(bytes([kind]))
+            self._channel.sendall(bytes([family, kind]))
             handles = socket.recv_fds(self._channel, 1, 1, socket.MSG_CMSG_CLOEXEC)[1]
         if not handles:
             raise ConnectionResetError(0, "the network namespace has ended")
@@ -117,12 +120,28 @@ class Network:
         """Accept and discard what the node sends to this address. Raises OSError."""
         serve(self._stack, self._bind(address, kind), drain)
 
+    def resolve(self, host: str) -> ipaddress.IPv4Address:
+        """Return the address of a host in the namespace. A new name gets an address in `hosts`."""
+        try:
+            return ipaddress.IPv4Address(host)
+        except ValueError:
+            return ipaddress.IPv4Address(self.hosts.setdefault(host, f"127.1.0.{len(self.hosts)}"))
+
+    def _bind_ipv6(self, address: Address, kind: int) -> socket.socket:
+        listener = self._stack.enter_context(self.create_socket(kind, socket.AF_INET6))
+        packed = socket.inet_pton(socket.AF_INET6, address[0])
+        with suppress(FileExistsError):
+            fcntl.ioctl(listener, _SET_ADDRESS, struct.pack("16sIi", packed, 128, _LOOPBACK_INDEX))
+        # A new address is tentative for a moment.
+        listener.setsockopt(socket.IPPROTO_IP, _FREEBIND, 1)
+        listener.bind(address)
+        return listener
+
     def _bind(self, address: Address, kind: int) -> socket.socket:
         host, port = address
-        try:
-            local = ipaddress.IPv4Address(host)
-        except ValueError:
-            local = ipaddress.IPv4Address(self.hosts.setdefault(host, f"127.1.0.{len(self.hosts)}"))
+        if ":" in host:
+            return self._bind_ipv6(address, kind)
+        local = self.resolve(host)
         listener = self._stack.enter_context(self.create_socket(kind))
         if not local.is_loopback and host not in self._local_addresses:
             self._local_addresses.add(host)
@@ -146,7 +165,7 @@ def serve(stack: ExitStack, listener: socket.socket, handle: Callable[[socket.so
             while True:
                 threading.Thread(target=run, args=(listener.accept()[0],), daemon=True).start()
 
-    if listener.type == socket.SOCK_STREAM:
+    if listener.type != socket.SOCK_DGRAM:
         listener.listen()
         threading.Thread(target=accept, daemon=True).start()
     else:

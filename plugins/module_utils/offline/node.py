@@ -32,6 +32,7 @@ from ..base.errors import (
     CustodesError,
     NodeStartError,
     RestoredNodeError,
+    VaultApiError,
     VaultAuthError,
     VaultError,
 )
@@ -51,6 +52,7 @@ from ..vault.key_shares import check_key_shares
 from ..vault.products import OPENBAO
 from ..vault.seal import Seal
 from ..vault.server_log import hide_in_server_error
+from .audit_targets import find_failed_targets
 from .node_options import SEAL_TYPES, NodeOptions
 from .sandbox import NoSandbox, Sandbox, list_needed_paths
 from .workspace import check_resources
@@ -62,6 +64,8 @@ CANDIDATES = 3
 STOP_GRACE_SECONDS = 30.0
 """Seconds to wait for Vault to stop after SIGTERM."""
 
+_NEW_TARGET_SECONDS = 15.0
+"""Time for the server to use a new audit target. Go reads /etc/hosts again after five seconds."""
 _DAMAGED_TABLE = (
     r"\[ERROR\] core: .*failed to (?:read|load|decompress).{0,40}(?:mount|auth|audit) table.*decryption failed"
 )
@@ -109,6 +113,16 @@ class EphemeralNode:
     def wait_active(self) -> None:
         """Wait until the node is active."""
         self._wait("become active", lambda: self._read_health().http_status == 200)
+
+    def _unblock_audit(self, client: VaultClient, sandbox: Union[Sandbox, NoSandbox]) -> None:
+        """Provide the audit targets that the active node misses, until it serves requests."""
+        deadline = 0.0
+        while _fails_requests(client) and (targets := find_failed_targets(self._read_log())):
+            if sandbox.provide(targets):
+                deadline = time.monotonic() + _NEW_TARGET_SECONDS
+            if sandbox.needs_restart or time.monotonic() > deadline:
+                raise self._error("refuses every request")
+            time.sleep(0.5)
 
     def stop(self) -> None:
         """Stop Vault and wait until the process has ended."""
@@ -198,6 +212,15 @@ class EphemeralNode:
         return ""
 
 
+def _fails_requests(client: VaultClient) -> bool:
+    """Send a request that needs no token. Unlike the health check, it must pass the audit devices."""
+    try:
+        client.request("GET", "sys/internal/ui/mounts")
+    except VaultError as error:
+        return isinstance(error, VaultApiError) and error.status in (429, 500)
+    return False
+
+
 def download(stores: Sequence[Store], name: str, directory: Path) -> FetchResult:
     """Download and verify a snapshot. For `name` see `fetch`. Raises SnapshotError and FileError."""
     return fetch(stores, name, directory / "restore.snap", CANDIDATES, datetime.now(timezone.utc))
@@ -238,7 +261,7 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
         for step, run in steps.items():
             started = time.monotonic()
             try:
-                run()
+                node.run_step(run, seal, binary)
             except CustodesError as error:
                 failure = node.explain(f"Cannot use {snapshot.copy.entry.name}: the step '{step}' failed: {error}")
                 raise (NodeStartError(str(failure)) if step == "start" else failure) from error
@@ -331,11 +354,21 @@ class _RestoredNode(EphemeralNode):
         self.timeout, self._is_restarted = timeout, True
         try:
             self._run(find_program(program), seal)
-            if seal.type == "shamir":
-                self.unseal(seal.type)
-            self.wait_active()
+            if seal.type != "shamir":
+                self.wait_active()
+            self.unseal(seal.type)
         except CustodesError as error:
             raise self.explain(str(error)) from error
+
+    def run_step(self, step: Callable[[], None], seal: Seal, binary: str) -> None:
+        """If the step fails for lack of an audit target that needs a new mount, restart the node with that mount."""
+        try:
+            step()
+        except CustodesError:
+            self._sandbox.provide(find_failed_targets(self._read_log()))
+            if not self._sandbox.needs_restart:
+                raise
+            self.restart(seal, binary, self.timeout)
 
     def start(self, stack: ExitStack, binary: str, seal: Seal, passport: Passport) -> None:
         stack.callback(self.kill)
@@ -372,6 +405,7 @@ class _RestoredNode(EphemeralNode):
             if operator.unseal(self._admin, self._options.key_shares).get("progress"):
                 raise RestoredNodeError("The node needs more key shares.")
         self.wait_active()
+        self._unblock_audit(self._admin, self._sandbox)
 
     def log_in(self) -> None:
         options = self._options
@@ -400,7 +434,13 @@ class _RestoredNode(EphemeralNode):
         return read_health(self._admin)
 
     def _error(self, problem: str) -> CustodesError:
-        return RestoredNodeError(f"The node {problem}.")
+        message = f"The node {problem}."
+        if targets := ", ".join(map(str, find_failed_targets(self._read_log()))):
+            message += (
+                f" An audit device of the snapshot could not log to {targets:.400}. Provide that target on a host that "
+                "you have isolated yourself, and set isolation_ensured_by."
+            )
+        return RestoredNodeError(message)
 
     def _is_hopeless(self) -> bool:
         # The server would repeat such a failed attempt forever.

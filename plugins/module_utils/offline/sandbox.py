@@ -13,17 +13,19 @@ import os
 import shutil
 import socket
 import subprocess
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from ..base.errors import RestoredNodeError
 from ..base.memory_files import write_to_memory
-from ..base.paths import make_directory, open_private_directory
+from ..base.paths import make_directory, open_file, open_private_directory
 from ..base.text import shorten_output
 from ..vault.configuration import Configuration
 from ..vault.seal import Seal
-from .network import NO_NAMESPACES, Address, Network, drain, parse_address, serve
+from .audit_targets import FILE, Target
+from .network import NO_NAMESPACES, Address, Network, drain, serve
 
 SYSTEM_PATHS = (
     "/usr",
@@ -36,6 +38,8 @@ SYSTEM_PATHS = (
 )
 NO_BUBBLEWRAP = "the package bubblewrap is not installed"
 _MAX_SINKS = 32
+_UNIX_KINDS = {"unix": socket.SOCK_STREAM, "unixgram": socket.SOCK_DGRAM, "unixpacket": socket.SOCK_SEQPACKET}
+_ANY_HOST = (None, "0.0.0.0", "::")  # noqa: S104 - a client that dials one of these reaches loopback
 
 
 def find_obstacle() -> str:
@@ -72,6 +76,10 @@ def list_needed_paths(seal: Seal, extra_config: str) -> list[str]:
     return [path for path in dict.fromkeys(paths) if os.path.exists(path) and not path.startswith(system)]
 
 
+def _is_listable(path: Path) -> bool:
+    return os.path.isdir(path) and os.access(path, os.R_OK | os.X_OK)
+
+
 class Sandbox:
     """An isolated place for one server. Everything in it ends with `stack`, except for the files in `directory`.
 
@@ -82,12 +90,14 @@ class Sandbox:
 
     Attributes:
         home: the directory for the server's data, as the server sees it.
+        needs_restart: whether an audit target has been added that only the next start of the server gets.
 
     Raises:
         RestoredNodeError: namespaces are not available.
     """
 
     home = "/.node"
+    needs_restart = False
 
     def __init__(
         self,
@@ -101,48 +111,124 @@ class Sandbox:
             raise RestoredNodeError(f"Cannot isolate the restored node: bwrap is not installed. {NO_NAMESPACES}")
         self._stack, self._directory = stack, directory
         self._network = Network(stack)
+        self._read_only = list(filter(_is_listable, map(Path, (*SYSTEM_PATHS, *read_only_paths))))
+        self._targets: set[Target] = set()
+        self._substitutes: dict[Path, Path] = {}
         self.create_socket = self._network.create_socket
         for address in allowed:
             self._network.allow(address, get_proxy(address[0]))
         root = directory / "root"
         for path in (self.home, "/dev/shm"):  # noqa: S108 - inside the sandbox
             make_directory(f"{root}{path}")
-        self._discard_unix("/dev/log", socket.SOCK_DGRAM)
+        self._listen(root / "dev/log", socket.SOCK_DGRAM)
         self._mounts = ["--bind", str(root), "/", "--proc", "/proc", "--dev", "/dev"]
         self._mounts += [word for path in ("/dev/shm", "/dev/log") for word in ("--bind", f"{root}{path}", path)]  # noqa: S108
         for option, paths in (("--ro-bind-try", SYSTEM_PATHS), ("--ro-bind", read_only_paths)):
             self._mounts += [word for path in paths for word in (option, path, path)]
 
     def discard_audit_logs(self, devices: Sequence[Mapping[str, str]]) -> None:
-        """Listen at the address of each socket audit device, because Vault refuses requests that it cannot log."""
-        for device in devices[:_MAX_SINKS]:
-            kind, target = device.get("socket_type") or "tcp", device.get("address") or ""
-            # The manifest is untrusted. A device that this skips fails, and the server's log says so.
-            with suppress(OSError):
-                if kind.startswith("unix") and target.startswith("/") and target != "/dev/log":
-                    self._discard_unix(target, socket.SOCK_DGRAM if kind == "unixgram" else socket.SOCK_STREAM)
-                elif address := parse_address(target):
-                    self._network.discard(address, socket.SOCK_DGRAM if "udp" in kind else socket.SOCK_STREAM)
+        """Provide the target of each audit device, because Vault refuses requests that it cannot log."""
+        self.provide(map(Target.of_device, devices))
 
-    def _discard_unix(self, path: str, kind: int) -> None:
-        """Create the socket before the server starts. As a mount point, an untrusted path could lead bwrap outside."""
-        parent, name = os.path.split(os.path.normpath(path))
+    def provide(self, targets: Iterable[Target]) -> bool:
+        """Accept the output for these targets, also while the server runs. Return whether any of them is new."""
+        new = [target for target in dict.fromkeys(targets) if target.address and target not in self._targets]
+        new = new[: _MAX_SINKS - len(self._targets)]
+        self._targets.update(new)
+        for target in new:
+            # A target is untrusted. A device that this skips fails, and the server's log says so.
+            with suppress(OSError, ValueError):
+                if target.kind == FILE:
+                    self._provide_file(target.address)
+                elif target.kind in _UNIX_KINDS:
+                    self._provide_unix(target.address, _UNIX_KINDS[target.kind])
+                else:
+                    self._provide_port(target)
+        return bool(new)
+
+    def _provide_port(self, target: Target) -> None:
+        url = urlsplit(f"//{target.address}")
+        host = "localhost" if url.hostname in _ANY_HOST else str(url.hostname)
+        if url.port:
+            self._network.discard((host, url.port), socket.SOCK_DGRAM if "udp" in target.kind else socket.SOCK_STREAM)
+        else:
+            # As soon as the name resolves, the server's next error has the port.
+            self._network.resolve(host)
+        self._write_hosts()
+
+    def _provide_file(self, path: str) -> None:
+        """The server itself creates a file wherever it can write."""
+        if self._is_read_only(path):
+            with self._substitute(path) as file:
+                os.close(open_file(file, os.O_WRONLY | os.O_CREAT))
+
+    def _provide_unix(self, address: str, kind: int) -> None:
+        path = os.path.normpath(os.path.join(self.home, address))
+        if address.startswith("@"):
+            sink = self._stack.enter_context(self.create_socket(kind, socket.AF_UNIX))
+            sink.bind(f"\0{address[1:]}")
+            serve(self._stack, sink, drain)
+        elif self._is_read_only(path):
+            with self._substitute(path) as file:
+                self._listen(file, kind)
+        else:
+            # As a mount point, an untrusted path could lead bwrap outside. So could a link that the server has made.
+            file = self._directory.resolve() / "root" / path.lstrip("/")
+            if os.path.realpath(file) == str(file):
+                self._listen(file, kind)
+
+    def _listen(self, file: Path, kind: int) -> None:
         sink = self._stack.enter_context(socket.socket(socket.AF_UNIX, kind))
         # The path of a socket has at most 107 bytes.
-        with open_private_directory(f"{self._directory}/root{parent}", create=True) as directory:
-            sink.bind(f"/proc/self/fd/{directory.handle}/{name}")
+        with open_private_directory(file.parent, create=True) as directory:
+            sink.bind(f"/proc/self/fd/{directory.handle}/{file.name}")
         serve(self._stack, sink, drain)
+
+    def _is_read_only(self, path: str) -> bool:
+        """Return whether a path is in one of the host's directories, and has no link that could lead elsewhere."""
+        is_inside = any(top in Path(path).parents for top in self._read_only)
+        return is_inside and os.path.realpath(path) == path and not os.path.isdir(path)
+
+    @contextmanager
+    def _substitute(self, path: str) -> Iterator[Path]:
+        """Yield a file for the block to create. From its next start, the server sees that file at a read-only path."""
+        file = self._directory / f"audit-{len(self._substitutes)}"
+        yield file
+        self._substitutes[Path(path)] = file
+        self.needs_restart = True
+
+    def _iter_substitute_mounts(self) -> Iterator[str]:
+        """A read-only directory takes no new mount point, so a tmpfs with the same entries covers it."""
+        parents = {next(filter(_is_listable, path.parents)) for path in self._substitutes}
+        for parent in sorted(parents):
+            yield from ("--tmpfs", str(parent))
+            for entry in parent.iterdir():
+                is_replaced = any(path.is_relative_to(entry) for path in self._substitutes)
+                if entry.is_symlink():
+                    yield from ("--symlink", os.readlink(entry), str(entry))
+                elif _is_listable(entry) or not is_replaced:
+                    yield from ("--ro-bind", str(entry), str(entry))
+        for path, file in self._substitutes.items():
+            yield from ("--bind", str(file), str(path))
+
+    def _write_hosts(self) -> str:
+        """Return the server's /etc/hosts. The file only grows, and changes in place because it is mounted."""
+        path = self._directory / "hosts"
+        with os.fdopen(open_file(path, os.O_WRONLY | os.O_CREAT), "w", encoding="utf-8") as file:
+            file.writelines(f"{address} {name}\n" for name, address in self._network.hosts.items())
+        return str(path)
 
     def build_command(self, binary: str, configs: Mapping[str, bytes]) -> tuple[list[str], list[int]]:
         """Return the command that starts the server, and the descriptors that it needs, for one start."""
-        hosts = "".join(f"{address} {name}\n" for name, address in self._network.hosts.items())
-        files = {"/etc/hosts": hosts.encode(), **{f"/.config/{name}": text for name, text in configs.items()}}
+        self.needs_restart = False
+        files = {f"/.config/{name}": text for name, text in configs.items()}
         handles = {path: write_to_memory(self._stack, content) for path, content in files.items()}
         return [
             *self._network.enter,
             *("bwrap", "--unshare-pid", "--unshare-ipc", "--unshare-uts", "--die-with-parent", "--new-session"),
             # Vault creates the directories of an audit log with the mode of the file, which lacks the search bit.
             *("--cap-drop", "ALL", "--cap-add", "CAP_DAC_OVERRIDE", "--chdir", self.home, *self._mounts),
+            *("--ro-bind", self._write_hosts(), "/etc/hosts", *self._iter_substitute_mounts()),
             # The configuration can contain the seal key, so it is only in memory.
             *("--tmpfs", "/.config", "--ro-bind", binary, "/.server"),
             *(word for path, handle in handles.items() for word in ("--ro-bind-data", str(handle), path)),
@@ -153,6 +239,8 @@ class Sandbox:
 class NoSandbox:
     """The interface of Sandbox for a host that the operator has isolated. The server can reach what the host can."""
 
+    needs_restart = False
+
     def __init__(self, stack: ExitStack, directory: Path) -> None:
         self._stack, self.home = stack, str(directory)
 
@@ -162,6 +250,10 @@ class NoSandbox:
 
     def discard_audit_logs(self, devices: Sequence[Mapping[str, str]]) -> None:
         """Do nothing, because the addresses belong to the host."""
+
+    def provide(self, _targets: Iterable[Target]) -> bool:
+        """Return False, because the targets belong to the host."""
+        return False
 
     def build_command(self, binary: str, configs: Mapping[str, bytes]) -> tuple[list[str], list[int]]:
         """Return the command that starts the server, and the descriptors that it needs."""

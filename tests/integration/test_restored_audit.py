@@ -1,0 +1,95 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Restore a snapshot with one audit device on an isolated node. The origin, too, runs in a sandbox without a route."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import SNAPSHOT_API
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_migration import (
+    EscrowNode,
+    Steps,
+    verify_escrow,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import Sandbox
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
+from lab.binaries import vault_binary
+from lab.debian import install_programs
+from lab.restored import restore
+
+NAME = "store/vault-20260101T000000Z.snap"
+TCP = {"address": "127.0.0.1:9090"}
+RARE = {
+    "name": ("socket", {"address": "logs.invalid:9090"}),
+    "udp": ("socket", {"address": "192.0.2.7:514", "socket_type": "udp"}),
+    "ipv6": ("socket", {"address": "[2001:db8::7]:9090"}),
+    "unix": ("socket", {"address": "/run/logs/audit.sock", "socket_type": "unix"}),
+    "abstract": ("socket", {"address": "@audit", "socket_type": "unixgram"}),
+    "unix-in-usr": ("socket", {"address": "/usr/local/custodes-lab/audit.sock", "socket_type": "unix"}),
+    "syslog": ("syslog", {}),
+    "file": ("file", {"file_path": "/srv/logs/audit.log"}),
+    "file-in-usr": ("file", {"file_path": "/usr/local/custodes-lab/audit.log"}),
+}
+
+
+def open_node(stack, directory, devices):
+    install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
+    sandbox = Sandbox(stack, directory, (), ())
+    sandbox.discard_audit_logs(devices)
+    environ, config = {"PATH": "/usr/bin:/bin"}, "unsafe_allow_api_audit_creation = true"
+    return stack.enter_context(EscrowNode(directory, str(vault_binary()), environ, 60, config, sandbox))
+
+
+def take_snapshot(directory, kind, options):
+    """Store a snapshot without a manifest, and return the key shares. The origin gets its target as from a manifest."""
+    (directory / "store").mkdir()
+    with ExitStack() as stack:
+        node = open_node(stack, directory / "origin", [options])
+        node.start({})
+        keys = operator.initialize(node.client(), 1, 1)
+        operator.unseal(node.client(), keys["unseal_keys_b64"])
+        node.wait_active()
+        client = node.client(keys["root_token"])
+        client.request("PUT", "sys/audit/only", json={"type": kind, "options": options})
+        with client.download(SNAPSHOT_API, 60) as chunks:
+            (directory / NAME).write_bytes(b"".join(chunks))
+    return keys["unseal_keys_b64"]
+
+
+def read_devices(directory, shares):
+    options = {"vault_binary": str(vault_binary()), "work_directory": str(directory / "work"), "restore_timeout": 60}
+    with restore(directory / "store", key_shares=shares, **options) as client:
+        return client.request("GET", "sys/audit")["data"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "options"),
+    [
+        pytest.param("socket", TCP, id="tcp"),
+        *(pytest.param(*case, id=name, marks=[pytest.mark.extra, pytest.mark.vault]) for name, case in RARE.items()),
+    ],
+)
+def test_the_node_serves_requests_without_a_manifest(tmp_path, kind, options):
+    shares = take_snapshot(tmp_path, kind, options)
+    assert read_devices(tmp_path, shares)["only/"]["type"] == kind
+
+
+@pytest.mark.extra
+def test_the_escrow_node_serves_requests_without_a_manifest(tmp_path):
+    shares = take_snapshot(tmp_path, "socket", TCP)
+    with ExitStack() as stack:
+        node = open_node(stack, tmp_path / "escrow", [])
+        verify_escrow(node, tmp_path / NAME, shares, [], 60, Steps())
+        assert node.client().request("GET", "sys/internal/ui/mounts")
+
+
+@pytest.mark.extra
+def test_the_error_names_a_target_that_the_node_cannot_get(tmp_path, monkeypatch):
+    shares = take_snapshot(tmp_path, "socket", TCP)
+    monkeypatch.setattr(Sandbox, "provide", lambda *_arguments: False)
+    with pytest.raises(RestoredNodeError, match=f"audit device .* tcp socket {TCP['address']}"):
+        read_devices(tmp_path, shares)
