@@ -13,7 +13,7 @@ import textwrap
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.dead_mounts import list_lacking
 from lab import Lab
-from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT_1_19, VAULT_2_0, binary, identify
+from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, binary, identify
 from lab.playbook import ROOT
 from lab.processes import LabError
 from lab.proof import furnished_world, list_dead, run_proof
@@ -147,3 +147,54 @@ def test_the_runbook_moves_a_server_to_raft(lab, tmp_path, monkeypatch, old, kin
     for _start in range(2):
         assert start(cluster).client(cluster.root_token).read("my-kv/app")["data"] == {"value": "kept"}
         cluster.stop()
+
+
+def add_templated_users(client):
+    """Add a user for each source of a value, and an ordinary one. Return the secret that each user may read."""
+    accessor = client.read("sys/auth")["data"]["my-userpass/"]["accessor"]
+    templates = {
+        "plain": "entity.metadata.team",
+        "metadata": "entity.metadata.team",
+        "alias": f"entity.aliases.{accessor}.custom_metadata.team",
+        "group": "groups.names.group.metadata.team",
+        "name": "entity.name",
+    }
+    client.write("sys/mounts/teams", type="kv")
+    paths = {}
+    for user, template in templates.items():
+        value = "ops" if user == "plain" else "ops+ci"
+        name, team = value if user == "name" else user, {"team": value}
+        rule = f'path "teams/{{{{identity.{template}}}}}/*" {{ capabilities = ["read"] }}'
+        client.write(f"sys/policies/acl/by-{user}", policy=rule)
+        client.write(f"auth/my-userpass/users/{user}", password=user, token_policies=f"by-{user}")
+        metadata = team if template == "entity.metadata.team" else {}
+        entity = client.write("identity/entity", name=name, metadata=metadata)["data"]["id"]
+        alias = {"mount_accessor": accessor, "custom_metadata": team if user == "alias" else {}}
+        client.write("identity/entity-alias", name=user, canonical_id=entity, **alias)
+        client.write("identity/group", name=user, member_entity_ids=[entity], metadata=team)
+        client.write(f"teams/{value}/db", password="kept")
+        paths[user, name] = f"teams/{value}/db"
+    return paths
+
+
+def list_refused(node, paths):
+    refused = []
+    for (user, entity), path in paths.items():
+        login = node.request("POST", f"auth/my-userpass/login/{user}", json={"password": user})
+        if not (login.ok and node.request("GET", path, token=login.json()["auth"]["client_token"]).ok):
+            refused.append(entity)
+    return sorted(refused)
+
+
+@pytest.mark.parametrize("new", [VAULT_2_0, OPENBAO_2_7], ids=["vault", "openbao"])
+def test_the_proof_names_the_entities_that_the_new_program_refuses(lab, tmp_path, new):
+    with furnished_world(lab, VAULT, tmp_path) as world:
+        paths = add_templated_users(world.cluster.client())
+        assert not list_refused(world.cluster.leader(), paths)
+        world.backed_up()
+        upgrade = prove(world, new)["upgrade"]
+        print(json.dumps(upgrade, indent=2))
+        switch(world.cluster, new)
+        refused = list_refused(start(world.cluster), paths)
+    named = re.findall(r"(\S+) \(policy ", " ".join(upgrade["breaks"]))
+    assert named == refused == ["alias", "group", "metadata", "ops+ci"]

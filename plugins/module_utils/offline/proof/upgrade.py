@@ -22,6 +22,7 @@ from ...vault.products import list_lacking_stanzas
 from ..node import Restored, choose_binary
 from ..secrets_objects import Cluster
 from . import probes
+from .access import Access, compare_access, read_access
 from .bench import Bench, Request, Subject
 from .content import Content, Tally, compare, read_content, read_mounts
 
@@ -93,6 +94,7 @@ class _Baseline(NamedTuple):
     content: Content
     probes: Sequence[probes.Probe]
     has_kit_login: bool
+    access: Access
 
 
 class Comparison:
@@ -132,10 +134,11 @@ class Comparison:
             content, path = read_content(admin), self._bench.directory / "probed.snap"
             with admin.download(SNAPSHOT_API, self._bench.options.restore_timeout) as chunks, new_file(path) as file:
                 file.writelines(chunks)
+            access = read_access(admin)
         if skipped:
             result.limits.append(f"Even the present program cannot use {_list(skipped)}.")
         probed = replace(subject, snapshot=replace(subject.snapshot, path=path, info=verify_file(path)))
-        return _Baseline(probed, str(admin.token), content, made, has_kit_login)
+        return _Baseline(probed, str(admin.token), content, made, has_kit_login, access)
 
     def _log_in(self, node: Restored) -> VaultClient:
         anonymous = VaultClient(node.client.connection)
@@ -164,6 +167,7 @@ class Comparison:
                 admin, step = VaultClient(node.client.connection, baseline.token), "answer with an earlier token"
                 self._compare_content(baseline.content, read_content(admin), admin)
                 self._try_probes(baseline, admin)
+                self._compare_access(baseline.access, admin)
                 self._go_back(node, baseline)
         except NodeStartError:
             raise
@@ -201,6 +205,12 @@ class Comparison:
                 total += 1 + baseline.has_kit_login
                 failed += ["the kit's login"] if baseline.has_kit_login and not self._accepts_kit(admin) else []
             self._add(Tally(kind, total, failed), f"These are no longer among the {kind}")
+
+    def _compare_access(self, old: Access, admin: VaultClient) -> None:
+        tally, untested = compare_access(old, admin)
+        self._add(tally, "A templated policy gives these entities other rights")
+        if untested:
+            self._result.gaps.append(f"The rights from templated policies were not compared for {_list(untested)}.")
 
     def _add(self, tally: Tally, problem: str) -> None:
         self._result.tallies.append(tally)
