@@ -10,9 +10,7 @@ holds an exclusive lock on a file that it has open.
 from __future__ import annotations
 
 import fcntl
-import mmap
 import os
-import re
 import shutil
 import stat
 import time
@@ -26,8 +24,10 @@ from ..base.directories import MAX_DEPTH, Directory, copy_owner_and_mode, open_d
 from ..base.errors import FileError, QuorumError
 from ..base.files import explain
 from ..base.paths import set_permissions
-from ..formats.protobuf import read_varint
+from ..base.untrusted import DataError
+from ..formats.bolt import read_values
 from ..net.ports import probe_ports
+from ..vault.stored_votes import CONFIGURATION, parse_configuration
 
 DATABASE, PEERS = "vault.db", Path("raft", "peers.json")
 BACKUP_PREFIX, PARTIAL_SUFFIX = "custodes-backup-", ".partial"
@@ -37,20 +37,15 @@ BACKUP_PREFIXES = (BACKUP_PREFIX, EARLIER_PREFIX)
 CONNECT_TIMEOUT = 3.0
 """Timeout for a connection to a node, in seconds."""
 
-_CONFIG_KEY = re.compile(b"latest_config")
-
 
 def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
     """Return the latest Raft configuration that a node has stored, and its Raft index. Vault may be running.
 
-    Vault stores the configuration under the key ``latest_config`` (physical/raft/fsm.go) as protobuf
-    (physical/raft/types.proto: ConfigurationValue). A bbolt file has each value directly after its key. Free pages can
-    contain older values, so the value with the highest index is used. A follower can be a few entries behind, so
-    its list of voters may be outdated.
+    A follower can be a few entries behind, so its list of voters may be outdated.
 
     Returns:
         The index, and the peers with ``id``, ``address`` (host:port of the cluster port) and ``non_voter``. The index
-        is 0 and the list is empty if the file has no configuration.
+        is 0 and the list is empty if the file has no configuration, or is damaged and no server uses it.
 
     Raises:
         FileError: The file cannot be read.
@@ -58,62 +53,20 @@ def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
     try:
         with open_directory(database.parent) as directory, directory.read(database.name) as file:
             return find_peers(file)
+    except DataError as error:
+        if is_in_use(database):
+            raise FileError(f"Cannot read the peers from {database}: {error}. Read the server's log.") from error
+        # A recovery must be able to replace the data of a node that has lost its database.
+        return 0, []
     except OSError as error:
         raise FileError(f"Cannot read {database}: {explain(error)}. Check the path, and run this as root.") from error
 
 
 def find_peers(database: IO[bytes]) -> tuple[int, list[dict[str, Any]]]:
-    """Return the result of `read_peers` for an open file. Raises OSError."""
-    latest: tuple[int, list[dict[str, Any]]] = (0, [])
-    if os.fstat(database.fileno()).st_size == 0:
-        return latest
-    with mmap.mmap(database.fileno(), 0, access=mmap.ACCESS_READ) as content:
-        for match in _CONFIG_KEY.finditer(content):
-            # 64 KiB is enough for hundreds of peers.
-            configuration = _parse_configuration(content[match.end() : match.end() + 65536])
-            if configuration is not None and configuration[0] > latest[0]:
-                latest = configuration
-    return latest
-
-
-def _parse_configuration(data: bytes) -> tuple[int, list[dict[str, Any]]] | None:
-    """Return the index and the servers at the start of `data`, or None if the configuration is incomplete."""
-    index, peers, offset = 0, [], 0
-    try:
-        while offset < len(data):
-            if data[offset] == 0x08:  # field 1, the index
-                index, offset = read_varint(data, offset + 1)
-            elif data[offset] == 0x12:  # field 2, a server
-                length, offset = read_varint(data, offset + 1)
-                peers.append(_parse_server(_read_bytes(data, offset, length)))
-                offset += length
-            else:  # The next key in the file begins here.
-                break
-    except (IndexError, ValueError):
-        return None
-    return (index, peers) if peers else None
-
-
-def _parse_server(data: bytes) -> dict[str, Any]:
-    suffrage, texts, offset = 0, {}, 0
-    while offset < len(data):
-        field, offset = data[offset], offset + 1
-        number, offset = read_varint(data, offset)
-        if field == 0x08:
-            suffrage = number
-        elif field in (0x12, 0x1A):
-            texts[field], offset = _read_bytes(data, offset, number).decode(), offset + number
-        else:
-            raise ValueError(field)
-    if not all(texts.get(field, "").isprintable() and texts.get(field) for field in (0x12, 0x1A)):
-        raise ValueError(data)
-    return {"id": texts[0x12], "address": texts[0x1A], "non_voter": suffrage != 0}
-
-
-def _read_bytes(data: bytes, offset: int, length: int) -> bytes:
-    if offset + length > len(data):
-        raise ValueError(length)
-    return data[offset : offset + length]
+    """Return the result of `read_peers` for an open file. Raises OSError and DataError."""
+    [configuration] = read_values(database.fileno(), [CONFIGURATION])
+    index, members = parse_configuration(configuration or b"")
+    return index, [{"id": one["id"], "address": one["address"], "non_voter": not one["is_voter"]} for one in members]
 
 
 def is_in_use(database: Path) -> bool:

@@ -10,7 +10,7 @@ Sources: physical/raft/fsm.go, types.proto and raft_autopilot.go.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from pathlib import Path
 from typing import TypedDict
 
@@ -18,16 +18,16 @@ from ..base.directories import open_directory
 from ..base.errors import FileError, VaultUnreachableError
 from ..base.files import explain
 from ..base.untrusted import DataError, load_json
-from ..formats.protobuf import read_varint
-from .bolt import read_values
+from ..formats.bolt import read_values
+from ..formats.protobuf import Message
 
 DATABASE = "vault.db"
-_NAMES = ((b"config", b"latest_indexes"), (b"config", b"latest_config"), (b"data", b"autopilot/non-voters"))
-_VARINT, _BYTES = 0, 2
+CONFIGURATION = (b"config", b"latest_config")
+_NAMES = ((b"config", b"latest_indexes"), CONFIGURATION, (b"data", b"autopilot/non-voters"))
 _INDEX = 2
 """The field of the message IndexValue."""
-_SERVERS = 2
-"""The field of the message ConfigurationValue."""
+_CONFIGURATION_INDEX, _SERVERS = 1, 2
+"""The fields of the message ConfigurationValue."""
 _SUFFRAGE, _ID, _ADDRESS = 1, 2, 3
 """The fields of the message Server."""
 
@@ -79,42 +79,29 @@ def read_votes(data_path: Path) -> StoredVotes:
         return _parse_votes(indexes or b"", configuration or b"", non_voters or b"{}")
     except OSError as error:
         raise FileError(f"{problem}: {explain(error)}. Check the path, and run this as root.") from error
-    except (DataError, IndexError, UnicodeDecodeError) as error:
+    except DataError as error:
         raise FileError(f"{problem}: {error}. Check the votes with 'bao operator raft autopilot state'.") from error
 
 
+def parse_configuration(data: bytes, permanent_non_voters: Container[str] = ()) -> tuple[int, list[Member]]:
+    """Return the Raft index and the members in the value of CONFIGURATION, also of Vault. Raises DataError."""
+    message = Message(data)
+    members = [_parse_member(Message(server), permanent_non_voters) for server in message.list_bytes(_SERVERS)]
+    return message.get_number(_CONFIGURATION_INDEX), members
+
+
 def _parse_votes(indexes: bytes, configuration: bytes, non_voters: bytes) -> StoredVotes:
-    listed = load_json(non_voters, dict) or {}
-    numbers, _texts = _parse_message(indexes)
-    _numbers, fields = _parse_message(configuration)
-    members = [_parse_member(value, listed) for field, value in fields if field == _SERVERS]
-    return {"index": numbers.get(_INDEX, 0), "members": members}
+    _index, members = parse_configuration(configuration, load_json(non_voters, dict))
+    return {"index": Message(indexes).get_number(_INDEX), "members": members}
 
 
-def _parse_member(data: bytes, listed: dict[str, object]) -> Member:
-    numbers, fields = _parse_message(data)
-    texts = {field: value.decode() for field, value in fields}
-    node_id = texts.get(_ID, "")
+def _parse_member(server: Message, permanent_non_voters: Container[str]) -> Member:
+    node_id, address = server.get_text(_ID), server.get_text(_ADDRESS)
+    if not all(text and text.isprintable() for text in (node_id, address)):
+        raise DataError("a Raft member has no valid ID or address")
     return {
         "id": node_id,
-        "address": texts.get(_ADDRESS, ""),
-        "is_voter": numbers.get(_SUFFRAGE, 0) == 0,
-        "is_permanent_non_voter": node_id in listed,
+        "address": address,
+        "is_voter": server.get_number(_SUFFRAGE) == 0,
+        "is_permanent_non_voter": node_id in permanent_non_voters,
     }
-
-
-def _parse_message(data: bytes) -> tuple[dict[int, int], list[tuple[int, bytes]]]:
-    """Return the numbers and the byte strings of a protobuf message, with their field numbers."""
-    numbers, strings, offset = {}, [], 0
-    while offset < len(data):
-        tag, offset = read_varint(data, offset)
-        number, offset = read_varint(data, offset)
-        field, wire_type = divmod(tag, 8)
-        if wire_type == _VARINT:
-            numbers[field] = number
-        elif wire_type == _BYTES and offset + number <= len(data):
-            strings.append((field, data[offset : offset + number]))
-            offset += number
-        else:
-            raise DataError("a Raft record has an unknown format")
-    return numbers, strings

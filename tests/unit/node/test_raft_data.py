@@ -15,29 +15,25 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import raft_data as directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.peers_json import write_peers
-from hypothesis import given
-from hypothesis import strategies as st
+from unit.formats.bolt_pages import with_configurations
 from unit.modules.runner import Runner
 
 # Vault 1.21.0 wrote this data. In the older entry, the third peer is still a non-voter.
-NEW_CONFIG = (
-    b"latest_config\x08\xaa\x02\x12\x13\x12\x03q-1\x1a\x0c10.0.0.1:820"
-    b"\x12\x14\x12\x03q-2\x1a\x0d10.0.0.2:8201latest_indexes"
-)
-OLD_CONFIG = b"latest_config\x08)\x12\x16\x08\x01\x12\x03q-3\x1a\x0d10.0.0.3:8201latest_indexes\x08\x03\x10)"
+NEW_CONFIG = b"\x08\xaa\x02\x12\x13\x12\x03q-1\x1a\x0c10.0.0.1:820\x12\x14\x12\x03q-2\x1a\x0d10.0.0.2:8201"
+OLD_CONFIG = b"\x08)\x12\x16\x08\x01\x12\x03q-3\x1a\x0d10.0.0.3:8201"
 
 
 @pytest.fixture
 def data(tmp_path: Path) -> Path:
     path = tmp_path / "data"
     (path / "raft" / "snapshots").mkdir(parents=True)
-    (path / "vault.db").write_bytes(b"\0" * 4096 + OLD_CONFIG + b"\0" * 999 + NEW_CONFIG + b"\0" * 10 + OLD_CONFIG)
+    (path / "vault.db").write_bytes(with_configurations(NEW_CONFIG, OLD_CONFIG))
     (path / "raft" / "raft.db").write_bytes(b"log")
     (path / "vault.db").chmod(0o600)
     return path
 
 
-def test_the_configuration_with_the_highest_index_is_used(data: Path) -> None:
+def test_the_configuration_of_the_newest_transaction_is_used(data: Path) -> None:
     index, peers = directory.read_peers(data / "vault.db")
     assert index == 0x12A
     assert [(peer["id"], peer["address"], peer["non_voter"]) for peer in peers] == [
@@ -46,25 +42,26 @@ def test_the_configuration_with_the_highest_index_is_used(data: Path) -> None:
     ]
 
 
-def test_non_voter_peer(tmp_path: Path) -> None:
-    (tmp_path / "vault.db").write_bytes(OLD_CONFIG.replace(b"\x12\x16", b"\x12\x16"))
+def test_a_higher_index_in_a_free_page_does_not_count(tmp_path: Path) -> None:
+    (tmp_path / "vault.db").write_bytes(with_configurations(OLD_CONFIG, outdated=NEW_CONFIG))
     assert directory.read_peers(tmp_path / "vault.db")[1] == [
         {"id": "q-3", "address": "10.0.0.3:8201", "non_voter": True}
     ]
 
 
 @pytest.mark.parametrize(
-    "content", [b"", b"latest_config", b"latest_config\x08", NEW_CONFIG[:30], b"latest_config\x08\x01\x12\xff"]
+    "content",
+    [b"", b"latest_config" + NEW_CONFIG, *map(with_configurations, [NEW_CONFIG[:17], b"\x12\x00"])],
+    ids=range(4),
 )
-def test_a_file_without_a_complete_configuration(tmp_path: Path, content: bytes) -> None:
-    (tmp_path / "vault.db").write_bytes(content)
-    assert directory.read_peers(tmp_path / "vault.db") == (0, [])
-
-
-@given(st.binary(max_size=200))
-def test_random_data_is_parsed_without_an_error(noise: bytes) -> None:
-    result = directory._parse_configuration(noise)
-    assert result is None or all(peer["id"] and peer["address"] for peer in result[1])
+def test_a_damaged_file_has_no_peers_and_is_an_error_while_in_use(tmp_path: Path, content: bytes) -> None:
+    database = tmp_path / "vault.db"
+    database.write_bytes(content)
+    assert directory.read_peers(database) == (0, [])
+    with database.open("rb") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        with pytest.raises(FileError):
+            directory.read_peers(database)
 
 
 def test_inspects_a_data_directory(data: Path) -> None:

@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import bolt
+from ansible_collections.custodes.security_dr.plugins.module_utils.formats import bolt
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.standby_votes import (
     Demotion,
     demote_standby,
@@ -27,32 +27,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stored_
     read_votes,
     wait_for_votes,
 )
+from unit.formats.bolt_pages import PAGE, branch, leaf, meta
 from unit.vault.fake import URL, Answer, FakeVault
 
-PAGE = 4096
 STANDBY = ["https://b1:8200", "https://B2:8200"]
 LIST = b"autopilot/non-voters"
-
-
-def leaf(entries: dict[bytes, bytes]) -> bytes:
-    elements, content = b"", b""
-    for number, (key, value) in enumerate(sorted(entries.items())):
-        distance = 16 * (len(entries) - number) + len(content)
-        elements += struct.pack("=IIII", 0, distance, len(key), len(value))
-        content += key + value
-    return struct.pack("=QHHI", 0, 2, len(entries), 0) + elements + content
-
-
-def branch(children: dict[bytes, int]) -> bytes:
-    elements, content = b"", b""
-    for number, (key, page) in enumerate(children.items()):
-        elements += struct.pack("=IIQ", 16 * (len(children) - number) + len(content), len(key), page)
-        content += key
-    return struct.pack("=QHHI", 0, 1, len(children), 0) + elements + content
-
-
-def meta(root: int, transaction: int) -> bytes:
-    return bytes(16) + struct.pack("=IIIIQQQQQ", 0xED0CDAED, 2, PAGE, 0, root, 0, 0, 0, transaction)
 
 
 def server(name: bytes, suffrage: bytes) -> bytes:
@@ -88,6 +67,17 @@ def test_only_the_newest_transaction_counts(tmp_path: Path, transactions: tuple[
             {"id": "b1", "address": "b1:8201", "is_voter": False, "is_permanent_non_voter": is_listed},
         ],
     }
+
+
+@pytest.mark.parametrize(("page", "is_listed"), [(0, False), (1, True)])
+def test_a_meta_page_with_any_damaged_byte_is_ignored(tmp_path, page, is_listed):
+    write_database(tmp_path)
+    intact = (tmp_path / "vault.db").read_bytes()
+    for offset in range(16, 80):
+        damaged = bytearray(intact)
+        damaged[page * PAGE + offset] ^= 0x40
+        (tmp_path / "vault.db").write_bytes(damaged)
+        assert read_votes(tmp_path)["members"][1]["is_permanent_non_voter"] is is_listed
 
 
 def test_a_write_during_the_reading_repeats_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -16,6 +16,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...base.errors import KubectlError, QuorumError
+from ...base.untrusted import DataError
 from ...node.raft_data import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, find_peers
 from ...vault.statefulset import StatefulSet
 
@@ -116,6 +117,10 @@ def _read_peers(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, lis
                     "space for twice the size of that file, and run this again."
                 )
             return find_peers(file)
+    except DataError as error:
+        raise KubectlError(
+            f"Cannot read the copy of {DATABASE} from the pod {pod}: {error}. Run this again."
+        ) from error
     except OSError as error:
         raise QuorumError(f"Cannot copy {DATABASE} to a temporary file: {error.strerror}. Check TMPDIR.") from None
 

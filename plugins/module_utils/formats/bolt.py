@@ -16,14 +16,15 @@ from typing import NamedTuple
 
 from ..base.untrusted import DataError
 
-_MAGIC = 0xED0CDAED
+_MAGIC, _VERSION = 0xED0CDAED, 2
+_PAGE_SIZES = [1024 << shift for shift in range(15)]
 _BRANCH, _LEAF = 1, 2
 _MAX_DEPTH = 32
 _MAX_BYTES = 1 << 20
 _ATTEMPTS = 100
 _PAGE = struct.Struct("=8xHH4x")
 """The type of a page, and the number of its elements."""
-_META = struct.Struct("=16xI4xI4xQ24xQ")
+_META = struct.Struct("=III4xQ24xQQ")
 _BRANCH_ELEMENT = struct.Struct("=IIQ")
 """The offset and the size of the first key of a child, and the child's page."""
 _LEAF_ELEMENT = struct.Struct("=4xIII")
@@ -34,9 +35,11 @@ _BUCKET = struct.Struct("=Q8x")
 
 class _Meta(NamedTuple):
     magic: int
+    version: int
     page_size: int
     root: int
     transaction: int
+    checksum: int
 
 
 class _Span(NamedTuple):
@@ -84,11 +87,22 @@ class _Tree:
         return None if value is None else self._read(*value)
 
     def _read_meta(self) -> _Meta:
-        first = _Meta(*self._unpack(_META, 0))
-        if first.magic != _MAGIC:
-            raise DataError("it is not a bbolt database")
-        second = _Meta(*self._unpack(_META, first.page_size))
-        return max(first, second, key=lambda meta: meta.transaction)
+        """Return the newer of the valid meta pages. A crash or a write in progress can leave one of them invalid."""
+        first = self._read_valid_meta(0)
+        offsets = [first.page_size] if first else _PAGE_SIZES
+        second = next(filter(None, map(self._read_valid_meta, offsets)), None)
+        valid = [meta for meta in (first, second) if meta]
+        if not valid:
+            raise DataError("it has no valid meta page of a bbolt database")
+        return max(valid, key=lambda meta: meta.transaction)
+
+    def _read_valid_meta(self, page: int) -> _Meta | None:
+        data = os.pread(self._descriptor, _META.size, page + _PAGE.size)
+        if len(data) < _META.size:
+            return None
+        meta = _Meta(*_META.unpack(data))
+        is_known = (meta.magic, meta.version) == (_MAGIC, _VERSION)
+        return meta if is_known and meta.checksum == _hash(data[:-8]) else None
 
     def _find(self, page: int, key: bytes) -> _Span | None:
         for _level in range(_MAX_DEPTH):
@@ -130,6 +144,14 @@ class _Tree:
             if len(data) == size:
                 return data
         raise DataError("it is cut off")
+
+
+def _hash(data: bytes) -> int:
+    """Return the 64-bit FNV-1a hash."""
+    value = 0xCBF29CE484222325
+    for byte in data:
+        value = (value ^ byte) * 0x100000001B3 % 2**64
+    return value
 
 
 def _locate_elements(page: int, count: int) -> Iterator[int]:
