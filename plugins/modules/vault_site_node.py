@@ -148,7 +148,7 @@ def main() -> None:
         vault=False,
     )
 
-    module.run(lambda: SiteNode(module.params, module.run_program, not module.check_mode).perform())
+    module.run(lambda: SiteNode(module.params, module.run_program, not module.check_mode, module.warn).perform())
 
 
 if __name__ == "__main__":

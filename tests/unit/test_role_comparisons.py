@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from base64 import b64encode
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
@@ -13,6 +14,7 @@ from typing import Any
 import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
+from ansible_collections.custodes.security_dr.plugins.filter._server_settings import server_settings
 from ansible_collections.custodes.security_dr.plugins.filter.spelled_as import spelled_as
 
 ROLES = Path(__file__).parents[2] / "roles"
@@ -29,6 +31,7 @@ def make_templar(variables: dict[str, Any]) -> Templar:
     templar = Templar(DataLoader(), variables)
     # Ansible's collection loader is not installed in this process.
     templar._engine.environment.filters["custodes.security_dr.spelled_as"] = spelled_as
+    templar._engine.environment.filters["custodes.security_dr._server_settings"] = server_settings
     return templar
 
 
@@ -46,6 +49,11 @@ def find(role: str, file: str, name: str, **variables: Any) -> tuple[dict[str, A
     return task, make_templar({**role_variables, **task["vars"], **variables})
 
 
+def installed(config):
+    files = [{"content": b64encode(config.encode()).decode()}]
+    return {"__vault_server_old": {"files": files}, "__vault_server_config_file": "vault.hcl"}
+
+
 def holds(templar: Templar, conditions: Any) -> bool:
     return all(map(templar.evaluate_conditional, conditions if isinstance(conditions, list) else [conditions]))
 
@@ -58,7 +66,9 @@ def test_data_directory_is_compared_by_identity(tmp_path: Path, path: str, refus
     (tmp_path / "data/vault.db").touch()
     (tmp_path / "link").symlink_to("data")
     variables: dict[str, Any] = {"vault_server_data_path": f"{tmp_path}/{path}", "vault_server_node_id": "a"}
-    variables |= {"__vault_server_old_path": f"{tmp_path}/data", "__vault_server_old_id": "a"}
+    variables |= installed(
+        f'# node_id = "old"\nbackend raft {{ retry_join {{}} path = "{tmp_path}/data" node_id = "a" }}'
+    )
     task, templar = find("vault_server", "preflight", "has Raft data", **variables)
     results = []
     for item in templar.template(task["loop"]):
@@ -67,4 +77,12 @@ def test_data_directory_is_compared_by_identity(tmp_path: Path, path: str, refus
         results.append({"item": item, "stat": {"exists": file.exists(), **identity}})
     variables["__vault_server_data"] = {"results": results}
     task, templar = find("vault_server", "preflight", "would change", **variables)
+    assert holds(templar, task["when"]) is refused
+
+
+@pytest.mark.parametrize(
+    ("old", "extra", "refused"), [("", "a = <<E\nb\nE", False), ("a {", "", True), ("", "a {", True)]
+)
+def test_configuration_that_cannot_be_parsed_stops_the_server_role(old, extra, refused):
+    task, templar = find("vault_server", "preflight", "be parsed", **installed(old), vault_server_extra_config=extra)
     assert holds(templar, task["when"]) is refused

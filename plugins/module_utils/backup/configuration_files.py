@@ -12,14 +12,15 @@ import json
 import os
 import re
 import tarfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from types import SimpleNamespace
 from typing import IO, Any
 
 from ..base.files import explain, new_file, read_regular
 from ..base.input_files import open_input
-from ..base.untrusted import load_json
+from ..base.untrusted import DataError, load_json
+from ..formats import hcl
 
 VARIABLES = "/etc/custodes/vault-server.json"
 """The options with which the vault_server role has deployed this node."""
@@ -35,9 +36,42 @@ MAX_BYTES, MAX_FILES, MAX_DEPTH, MAX_NAME_BYTES = 2**31, 20_000, 30, 200
 ATTEMPTS = 3
 
 _SERVER_DIRECTORIES = ("/etc/vault.d", "/etc/openbao")
-_SEAL_KEY = re.compile(r'\b(?:current|previous)_key"?\s*[=:]\s*"([^"]*)"')
-_PLUGIN_DIRECTORY = re.compile(r'(?m)^\s*"?plugin_directory"?\s*[=:]\s*"(/[^"]+)"')
+_KEY_OPTIONS = ("current_key", "previous_key")
+_KEY_MENTION = re.compile(r'\b(?:current|previous)_key"?\s*[=:]\s*"((?:env|file)://[^"\\]*)"')
+"""A key that only a comment or a damaged file names must stay out of the archive too."""
+_HAS_SEAL_KEY = "it contains the static seal key"
 _MAX_TEXT_BYTES = 2**20
+
+
+class _ServerFiles:
+    """The paths that the server's configuration files name, and the reasons to omit some of these files."""
+
+    def __init__(self, paths: Sequence[str]) -> None:
+        self.seal_keys: set[str] = set()
+        self.plugin_directories: set[str] = set()
+        self.omitted: dict[str, str] = {}
+        for path in map(os.path.normpath, paths):
+            try:
+                self._add(path)
+            except (OSError, DataError) as error:
+                reason = explain(error) if isinstance(error, OSError) else error
+                self.omitted[path] = f"it cannot be read as a configuration, and may contain the seal key: {reason}"
+
+    def _add(self, path: str) -> None:
+        text = read_regular(path, _MAX_TEXT_BYTES).decode(errors="replace")
+        self.seal_keys.update(_KEY_MENTION.findall(text))
+        body = hcl.parse(text)
+        keys = [str(hcl.decode(item.value)).strip() for item in hcl.walk(body) if item.keys[0] in _KEY_OPTIONS]
+        for key in filter(None, keys):
+            if key.startswith(("env://", "file://")):
+                self.seal_keys.add(key)
+            else:
+                self.omitted[path] = _HAS_SEAL_KEY
+        for item in body.find("plugin_directory"):
+            directory = os.path.normpath(str(hcl.decode(item.value)))
+            # Vault's user may own its configuration, and must not make root pack any directory.
+            if os.path.isabs(directory) and "plugin" in os.path.basename(directory).lower():
+                self.plugin_directories.add(directory)
 
 
 def _read_text(path: str) -> str:
@@ -56,17 +90,24 @@ def _list_files(patterns: Sequence[str]) -> Iterator[str]:
             yield from (os.path.join(directory, name) for name in names[: MAX_FILES + 1])
 
 
-def _build_seal_pattern(references: Sequence[str]) -> re.Pattern[bytes]:
+def _build_seal_pattern(references: Sequence[str], files: Sequence[str]) -> re.Pattern[bytes]:
     """Return a pattern for a static seal key: inline, in its variable, or as the content of its file."""
     patterns = [
         rb"""\b(current|previous)_key\\?"?\s*[=:]\s*(<<|\\?"(?!env://|file://|\\?"))""",
         rb"_STATIC_SEAL_\w*KEY=",
     ]
     for kind, _separator, name in (one.partition("://") for one in references):
-        with suppress(OSError):
-            value = f"{name}=".encode() if kind == "env" else read_regular(os.path.realpath(name), 4096).strip()
-            patterns += [re.escape(value)] if value else []
+        values = [f"{name}=".encode()] if kind == "env" else _read_key_files(name, files)
+        patterns += [re.escape(value) for value in values if value]
     return re.compile(b"|".join(patterns))
+
+
+def _read_key_files(name: str, files: Sequence[str]) -> Iterator[bytes]:
+    """The server's working directory is unknown here, so a relative path can mean each file with that name."""
+    namesakes = [file for file in files if os.path.basename(file) == os.path.basename(name)]
+    for path in [name] if os.path.isabs(name) else namesakes:
+        with suppress(OSError, ValueError):
+            yield read_regular(os.path.realpath(path), 4096).strip()
 
 
 def _find_reason_to_omit(path: str, head: bytes, seal_key: re.Pattern[bytes], *, include_keys: bool) -> str:
@@ -75,7 +116,7 @@ def _find_reason_to_omit(path: str, head: bytes, seal_key: re.Pattern[bytes], *,
     # A plugin can contain the text of a PEM header or of an example.
     text = b"" if b"\0" in head and len(head) > 4096 else head
     if seal_key.search(text):
-        return "it contains the static seal key"
+        return _HAS_SEAL_KEY
     if len(os.fsencode(os.path.basename(path))) > MAX_NAME_BYTES or not path.isprintable():
         return "its name is too long or not printable"
     is_key = b"PRIVATE KEY-----" in text or path.endswith((".key", ".p12", ".pfx", "/keys.json")) or "/secrets/" in path
@@ -107,8 +148,11 @@ def _stat_all(patterns: Sequence[str]) -> dict[str, Any]:
     return states
 
 
-def _pack(output: IO[bytes], patterns: Sequence[str], index: dict[str, Any], *, include_keys: bool) -> None:
-    before, seal_key = _stat_all(patterns), _build_seal_pattern(index["seal_keys"])
+def _pack(
+    output: IO[bytes], patterns: Sequence[str], index: dict[str, Any], omitted: Mapping[str, str], *, include_keys: bool
+) -> None:
+    before = _stat_all(patterns)
+    seal_key = _build_seal_pattern(index["seal_keys"], list(before))
     index.update(files={}, omitted={})
     with tarfile.open(fileobj=output, mode="w:gz", compresslevel=1, format=tarfile.PAX_FORMAT) as archive:
         for path in before:
@@ -119,6 +163,7 @@ def _pack(output: IO[bytes], patterns: Sequence[str], index: dict[str, Any], *, 
                 continue
             with file:
                 reason = _find_reason_to_omit(path, file.read(_MAX_TEXT_BYTES), seal_key, include_keys=include_keys)
+                reason = omitted.get(path, reason)
                 file.seek(0)
                 size = os.fstat(file.fileno()).st_size
                 if reason or archive.offset + size > MAX_BYTES or len(index["files"]) >= MAX_FILES:
@@ -148,18 +193,15 @@ def collect(dest: str, paths: Sequence[str], *, include_keys: bool) -> dict[str,
     configs = [
         f"{glob.escape(one)}/*.{kind}" for one in directories if isinstance(one, str) for kind in ("hcl", "json")
     ]
-    config = "\n".join(map(_read_text, sorted(_list_files(configs))))
-    # Vault's user may own its configuration, and must not make root pack any directory.
-    found = map(os.path.normpath, _PLUGIN_DIRECTORY.findall(config))
-    plugin_directories = sorted({path for path in found if "plugin" in os.path.basename(path).lower()})
+    server = _ServerFiles(list(_list_files(configs)))
+    plugin_directories = sorted(server.plugin_directories)
     certificates = [variables.get(f"vault_server_tls_{name}_file") for name in ("cert", "key")]
     named = [VARIABLES, *certificates, *directories, *plugin_directories]
     patterns = [*(glob.escape(path) for path in named if isinstance(path, str)), *paths]
-    keys = [value for value in _SEAL_KEY.findall(config) if value.startswith(("env://", "file://"))]
-    index = {"seal_keys": sorted(keys), "plugin_directories": plugin_directories}
+    index = {"seal_keys": sorted(server.seal_keys), "plugin_directories": plugin_directories}
     for _attempt in range(ATTEMPTS):
         with new_file(dest) as output:
-            _pack(output, patterns, index, include_keys=include_keys)
+            _pack(output, patterns, index, server.omitted, include_keys=include_keys)
         if not index["unstable"]:
             break
     return index

@@ -18,7 +18,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ..base.errors import CustodesError, RecoveryError
+from ..base.errors import CustodesError, RecoveryError, VaultConfigError
 from ..base.files import read_regular
 from ..base.install import validation_directory
 from ..base.owned_files import Content, put
@@ -54,14 +54,19 @@ class _Unit(NamedTuple):
     variables: dict[str, str]
     properties: list[str]
     config: Configuration
+    config_problem: str = ""
 
     @property
     def seals(self) -> list[Seal]:
         return self.config.list_seals(self.server.environment)
 
     @property
+    def seal_type(self) -> str:
+        return next((seal.type for seal in self.seals), "")
+
+    @property
     def settings(self) -> ServerConfig:
-        return summarize(self.config, self.server.environment, self.seals[0].type)
+        return summarize(self.config, self.server.environment, self.seal_type)
 
 
 def check_seal(run: Run, service: str, server: ServerProcess | None, key_ids: Sequence[str]) -> dict[str, str]:
@@ -75,14 +80,17 @@ def check_seal(run: Run, service: str, server: ServerProcess | None, key_ids: Se
     """
     try:
         unit = _read_unit(run, service, server)
-        result, detail = _check_access(run, unit) if unit.seals else (PASSED, "")
+        result, detail = _check_access(run, unit) if unit.seals or unit.config_problem else (PASSED, "")
     except (CustodesError, OSError, ValueError) as error:
         return {"result": NOT_CHECKED, "detail": f"Cannot check the seal of {service}: {str(error).rstrip('.')}"}
     if result == FAILED and (setting := _NOT_COPIED.search(run(["systemctl", "cat", "--", service])[1])):
         result, detail = NOT_CHECKED, f"The check lacks the setting {setting[1]} of {service}. {detail}"
     if result == PASSED and any(key_ids):
         result, detail = _compare_keys(unit, [*filter(None, key_ids)], detail)
-    return {"result": result, "detail": detail or "The seal is Shamir, so the server needs key shares and no seal key"}
+    detail = detail or "The seal is Shamir, so the server needs key shares and no seal key"
+    if unit.config_problem:
+        detail += f". {unit.config_problem.rstrip('.')}"
+    return {"result": result, "detail": detail}
 
 
 def _read_unit(run: Run, service: str, server: ServerProcess | None) -> _Unit:
@@ -104,7 +112,11 @@ def _read_unit(run: Run, service: str, server: ServerProcess | None) -> _Unit:
     # A running server shows its arguments with the unit's variables expanded.
     arguments = [command[1], *(server.arguments[1:] if server else ["server", *command[2].split()])]
     process = ServerProcess(0, 0, [], arguments, environment, _get_directory(shown))
-    return _Unit(process, variables, properties, read_own_configuration(process))
+    try:
+        return _Unit(process, variables, properties, read_own_configuration(process))
+    except VaultConfigError as error:
+        # The server's program may still read the files, for example through a link that root does not follow.
+        return _Unit(process, variables, properties, Configuration([]), str(error))
 
 
 def _get_directory(shown: dict[str, str]) -> str:
@@ -141,6 +153,8 @@ def _check_access(run: Run, unit: _Unit) -> tuple[str, str]:
 def _diagnose(run: Run, unit: _Unit) -> str | None:
     """Return the output of ``operator diagnose``, or None if it took too long. Raises CustodesError."""
     configs = list_config_paths(unit.server.arguments)
+    if not configs:
+        raise RecoveryError("its command line has no -config")
     with validation_directory("seal-check-", RecoveryError) as stage:
         set_up_directory(stage, 0o711)
         put(f"{stage}/storage.hcl", Content(b'storage "inmem" {}\ndisable_mlock = true\n', 0o644))
@@ -183,7 +197,7 @@ def _explain_timeout(unit: _Unit) -> tuple[str, str]:
 def _compare_keys(unit: _Unit, key_ids: Sequence[str], detail: str) -> tuple[str, str]:
     if not detail:
         return FAILED, f"The snapshot was sealed with the key {key_ids[0]}, but the server has a Shamir seal"
-    seal_type, keys = unit.seals[0].type, unit.settings.key_ids
+    seal_type, keys = unit.seal_type, unit.settings.key_ids
     matches = {key_id: has_key(keys, key_id, seal_type) for key_id in key_ids}
     for key_id in (key_id for key_id, match in matches.items() if match is False):
         difference = f"The snapshot was sealed with the key {key_id}, but the server has the key {', '.join(keys)}"

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
@@ -14,7 +14,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ..base import service_paths
-from ..base.errors import CustodesError, FileError, RecoveryError
+from ..base.errors import CustodesError, FileError, RecoveryError, VaultConfigError
 from ..base.files import explain, read_secret
 from ..base.owned_files import Content
 from ..base.paths import make_directory
@@ -47,8 +47,8 @@ _STOP_SECONDS, _OPEN_SECONDS, _PROBE_SECONDS = 60.0, 10.0, 1.0
 class SiteNode:
     """A host. Each action is a method, which returns whether it has changed the host, and may add to `result`."""
 
-    def __init__(self, options: Mapping[str, Any], run: Run, writes: bool) -> None:
-        self.options, self.run, self.writes = options, run, writes
+    def __init__(self, options: Mapping[str, Any], run: Run, writes: bool, warn: Callable[[str], None]) -> None:
+        self.options, self.run, self.writes, self.warn = options, run, writes, warn
         self.result: dict[str, Any] = {}
         known: SiteRecord = {**(read_site() or {}), **options["record"]}
         names = [
@@ -132,9 +132,12 @@ class SiteNode:
         return read_peers(self.data_path / DATABASE)[1] if (self.data_path / DATABASE).exists() else []
 
     def _read_node_id(self, server: ServerProcess | None) -> str:
-        node_id = server and (
-            read_variable(server.environment, "RAFT_NODE_ID") or read_configuration(server).raft_options.get("node_id")
-        )
+        node_id = server and read_variable(server.environment, "RAFT_NODE_ID")
+        if server and not node_id:
+            try:
+                node_id = read_configuration(server).raft_options.get("node_id")
+            except VaultConfigError as error:
+                self.warn(f"{error} The setting node_id is unknown.")
         with suppress(OSError, CustodesError):
             # Without the setting, the server creates this file.
             node_id = node_id or read_secret(self.data_path / "node-id")

@@ -168,6 +168,9 @@ def observe_cluster(site: Site, reader: Reader) -> Cluster:
     elif not nodes:
         reader.admin = client.for_leader()
     seal_type = (health.seal or {}).get("type")
+    for host in site.nodes:
+        if problem := host.facts["server"].get("config_problem"):
+            notes.append(f"The seal and the plugins of {host.name} are unknown. {problem}")
     servers = (host.facts["server"] for host in site.nodes)
     server = next((server for server in servers if seal_type in server.get("seals", {})), Server())
     return Cluster(health, nodes, len(peers), server, reader.read(_read_audit_logs) or [], notes)

@@ -59,4 +59,4 @@ def hide_in_text(text: str) -> str:
 def _read_keys(config: Configuration, environment: str, option: str) -> set[tuple[str, str]]:
     """Return the ID and the key in one option of each static seal."""
     seals = [seal.options for seal in config.list_seals(parse_environment(environment)) if seal.type == "static"]
-    return {(str(seal.get(f"{option}_id", "")), str(seal.get(option, "")).strip()) for seal in seals}
+    return {(str(seal.get(f"{option}_id", "")), str(seal.get(option, ""))) for seal in seals}

@@ -84,18 +84,23 @@
     msg: "{{ __vault_server_old.msg | default('Cannot read ' ~ __vault_server_config_file ~ ': the module failed without a message.') }} Nothing was changed."
   when: __vault_server_old.files is not defined
 
+- name: Fail if the existing or the additional configuration cannot be parsed
+  ansible.builtin.fail:
+    msg: "{{ __vault_server_old_settings.problem or __vault_server_extra_settings.problem }} Nothing was changed."
+  when: __vault_server_old_settings.problem | length > 0 or __vault_server_extra_settings.problem | length > 0
+
 - name: Check whether the host has Raft data
   ansible.builtin.stat:
     path: "{{ item }}/vault.db"
     get_checksum: false
-  loop: "{{ [vault_server_data_path, __vault_server_old_path] | select | unique(case_sensitive=true) }}"
+  loop: "{{ [vault_server_data_path, __vault_server_old_settings.path] | select | unique(case_sensitive=true) }}"
   register: __vault_server_data
 
 - name: Fail if the data directory or node ID of an existing node would change
   ansible.builtin.fail:
     msg: >-
       Cannot configure {{ inventory_hostname }}: it has Raft data in {{ __vault_server_holding | join(' and ') }}, and
-      its node ID in {{ __vault_server_config_file }} is '{{ __vault_server_old_id | default('(unknown)', true) }}'.
+      its node ID in {{ __vault_server_config_file }} is '{{ __vault_server_old_settings.node_id | default('(unknown)', true) }}'.
       If the role applied vault_server_node_id={{ vault_server_node_id }} and vault_server_data_path={{ vault_server_data_path }},
       the node would lose its data or its cluster membership. Nothing was changed. Set both options to the existing values. To
       create a new node instead, remove the old node from the cluster ('{{ __vault_server_traits.command }} operator raft remove-peer') and wipe its
@@ -107,4 +112,4 @@
     __vault_server_identities: "{{ __vault_server_files | map(attribute='dev', default=0) | zip(__vault_server_files | map(attribute='inode', default=0)) }}"
   when:
     - __vault_server_holding | length > 0
-    - __vault_server_old_id != vault_server_node_id or __vault_server_identities | unique | length > 1
+    - __vault_server_old_settings.node_id != vault_server_node_id or __vault_server_identities | unique | length > 1

@@ -24,7 +24,10 @@ __vault_server_products:
 __vault_server_traits: "{{ __vault_server_products[vault_server_product] | default(__vault_server_products.vault) }}"
 __vault_server_lacks_plugin: >-
   {{ vault_server_seal_type in __vault_server_traits.plugin_seals and not vault_server_kms_plugin
-  and vault_server_extra_config is not search('(?m)^ *plugin +"kms"') }}
+  and not __vault_server_extra_settings.has_kms_plugin }}
+# The template ends the text with a line break, which a heredoc needs.
+__vault_server_extra_settings: "{{ (vault_server_extra_config | default('', true) ~ '\n')
+  | custodes.security_dr._server_settings('vault_server_extra_config') }}"
 
 __vault_server_config_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.hcl"
 __vault_server_environment_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.env"
@@ -52,7 +55,7 @@ __vault_server_has_data: "{{ __vault_server_data.results | default([]) | selecta
 # Only an empty node joins. A node with data keeps its setting, so that a failover causes no restart at the next deployment.
 __vault_server_joins_other_site: >-
   {{ __vault_server_site | length > 0
-  and ('retry_join_as_non_voter = true' in __vault_server_old_text if __vault_server_has_data else __vault_server_is_follower) }}
+  and (__vault_server_old_settings.joins_as_non_voter if __vault_server_has_data else __vault_server_is_follower) }}
 
 __vault_server_group: "{{ __vault_server_site.group | default(vault_server_group) }}"
 __vault_server_hosts: "{{ groups[__vault_server_group] }}"
@@ -78,11 +81,8 @@ __vault_server_connection:
   namespace: ""
 
 # Existing configuration. It may have been written by another tool.
-__vault_server_old_text: "{{ __vault_server_old.files[0].content | default('') | b64decode }}"
-__vault_server_old_id: >-
-  {{ __vault_server_old_text | regex_search('node_id"?\s*[:=]\s*"([^"]*)"', '\1') | default([''], true) | first }}
-__vault_server_old_path: >-
-  {{ __vault_server_old_text | regex_search('storage(?:(?!storage)[^}])*?\bpath"?\s*[:=]\s*"([^"]*)"', '\1') | default([''], true) | first }}
+__vault_server_old_settings: >-
+  {{ __vault_server_old.files[0].content | default('') | b64decode | custodes.security_dr._server_settings(__vault_server_config_file) }}
 
 # Each release has its own directory, named after the checksum of its archive or program. /usr/local/bin/vault is a link to
 # the active release. The role changes the link only after it copied the program completely and checked that it runs.

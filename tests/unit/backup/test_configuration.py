@@ -106,3 +106,19 @@ def test_the_bandwidth_limit_gives_little_credit_for_a_pause() -> None:
     clock[0] = 100
     wait(30)
     assert clock == [102]
+
+
+@pytest.mark.parametrize(
+    ("config", "omitted"),
+    [
+        ('seal static { current_key /**/ = "OTHER" }', "new.hcl"),
+        ("seal static { current_key = OTHER", "new.hcl"),
+        ('seal static { current_key /**/ = "file://ETC/b" }', "b"),
+        ('seal static { current_key = "file://./b" }', "b"),
+    ],
+)
+def test_seal_key_stays_outside_in_every_spelling(host, config, omitted):
+    (host / "etc/new.hcl").write_text(config.replace("ETC", f"{host}/etc"))
+    (host / "etc/b").write_text("OTHER")
+    index = configuration_files.collect(f"{host}/archives/a.tar.gz", [], include_keys=True)
+    assert f"{host}/etc/{omitted}" in index["omitted"]

@@ -39,3 +39,22 @@ def test_seal_key_and_audit_stanzas_cannot_be_removed(config: str, environment: 
 
 def test_inline_key_is_hidden_but_a_reference_is_not() -> None:
     assert hide_secrets(SEAL + 'previous_key = "s3cret"') == SEAL + 'previous_key = "(hidden)"'
+
+
+@pytest.mark.parametrize(
+    ("config", "environment"),
+    [
+        ('seal static { current_key = "KEY1" }', ""),
+        ('"SEAL" "Static" { "current_key" = "KEY1" }', ""),
+        (r'seal "static" { current_key_id = "\"}" current_key /**/ = "\"KEY1" }', ""),
+        ('kms "static" { current_key = <<E\nKEY1\nE\n} # token = "KEY1"', ""),
+        ('{"seal": [{"static": {"current_key": "KEY1"}}]}', ""),
+        ('seal "static" {}', "BAO_STATIC_SEAL_CURRENT_KEY='KEY1'"),
+        (SEAL, "K=KEY1\n# K=earlier"),
+    ],
+)
+def test_static_key_is_guarded_and_hidden_in_every_spelling(config, environment):
+    old, new = Configuration.parse(config), Configuration.parse(config.replace("KEY1", "KEY2"))
+    assert not list(find_harmful_changes(old, environment, old, environment))
+    assert list(find_harmful_changes(old, environment, new, environment.replace("KEY1", "KEY2")))
+    assert "KEY1" not in hide_secrets(config) + hide_secrets(f"}}{config}")
