@@ -149,21 +149,16 @@ def build_for_pod(interpreter: str) -> bytes:
 
 
 def _shorten_docstrings(code: bytes) -> bytes:
-    """Empty the docstrings of modules and functions, and keep the first line of others. Drop the comments.
-
-    Line numbers stay right.
-    """
+    """Empty the docstrings, and drop the comments. Line numbers stay right."""
     lines = code.split(b"\n")
     for token in tokenize.tokenize(io.BytesIO(code).readline):
         if token.type == tokenize.COMMENT:
             number, column = token.start
             lines[number - 1] = token.line[:column].rstrip().encode()
     for node in _walk_statements(ast.parse(code)):
-        if isinstance(node, (ast.Module, ast.FunctionDef)) and ast.get_docstring(node):
-            text = node.body[0]
-            lines[text.lineno - 1] = b" " * text.col_offset + b'"""' * (1 + (text.end_lineno == text.lineno))
-        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant) and isinstance(node.value.value, str):
             first, last = node.lineno, node.end_lineno or node.lineno
+            lines[first - 1] = b" " * node.col_offset + b'"""' * (1 + (last == first))
             if last > first:
                 lines[first:last] = [*[b""] * (last - first - 1), b'"""']
     return b"\n".join(lines)
