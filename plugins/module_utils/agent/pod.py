@@ -17,7 +17,11 @@ def main(argv: Sequence[str]) -> int:
     """Run the snapshot command. Return the same exit codes as cli.main()."""
     import argparse  # noqa: PLC0415 - zipapp.py imports this file, and does not need argparse
 
-    parser = argparse.ArgumentParser(prog="custodes", description=Snapshot.__doc__)
+    # The agent for pods is built without docstrings.
+    parser = argparse.ArgumentParser(
+        prog="custodes",
+        description="Take a verified snapshot of Vault and store it in every destination, or use the stored snapshots.",
+    )
     parser.add_argument("command", choices=[Snapshot.name])
     Snapshot.add_arguments(parser)
     try:
