@@ -24,15 +24,16 @@
       vars:
         __check_limit_any_host_in: [localhost]
 
-    - name: Read the kinds of stanzas, which the new program must know
-      custodes.security_dr.vault_protection_host_info:
+    - name: Read the configuration without its secrets
+      custodes.security_dr._vault_configuration_info:
         service: "{{ vault_recovery_service | default(omit, true) }}"
+        port: "{{ vault_api_addr | default('') | urlsplit('port') | default(omit, true) }}"
       become: true
       register: __vault_proof_inspection
       # Without this result, the report says that the configuration was not tested.
       ignore_errors: true
       ignore_unreachable: true
-      when: hostvars['localhost'].vault_binary is defined and 'vault' in group_names
+      when: hostvars['localhost'].vault_binary is defined and group_names | intersect(['vault', 'vault_site_b']) | length > 0
 
 - name: Prove the recovery
   hosts: localhost
@@ -41,4 +42,7 @@
   tasks:
     - name: Restore the newest snapshot on isolated nodes
       custodes.security_dr._vault_proof:
-        servers: "{{ groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='__vault_proof_inspection.host.server', default={}) }}"
+        servers: "{{ dict(__vault_proof_hosts | zip(__vault_proof_results)) }}"
+      vars:
+        __vault_proof_hosts: "{{ groups['vault'] | default([]) + groups['vault_site_b'] | default([]) }}"
+        __vault_proof_results: "{{ __vault_proof_hosts | map('extract', hostvars) | map(attribute='__vault_proof_inspection', default={}) }}"

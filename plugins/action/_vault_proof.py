@@ -36,7 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import
     to_plain,
 )
 
-SPEC: dict[str, dict[str, Any]] = {"servers": {"type": "list", "elements": "dict", "default": []}}
+SPEC: dict[str, dict[str, Any]] = {"servers": {"type": "dict", "default": {}}}
 _VARIABLES = (
     *("vault_store", "vault_recovery_store", "vault_escrow_stores", "vault_recovery_auth", "vault_recovery_canaries"),
     *("vault_recovery_age_identity", "vault_secrets_node", "vault_key_shares", "vault_binary"),
@@ -86,7 +86,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return files
 
 
-def _build_request(variables: Mapping[str, Any], servers: Sequence[Mapping[str, Any]]) -> Request:
+def _build_request(variables: Mapping[str, Any], servers: Mapping[str, Mapping[str, Any]]) -> Request:
     name = "vault_recovery_store" if variables.get("vault_recovery_store") else "vault_store"
     stores = read_stores(variables.get(name, []), name, controller=True)
     if not stores:
@@ -109,8 +109,12 @@ def _build_request(variables: Mapping[str, Any], servers: Sequence[Mapping[str, 
         key_shares=shares,
         new_program=controller_path(program) if "/" in program else program,
         token=(token or "").strip(),
-        stanzas=next((server["stanzas"] for server in servers if server.get("stanzas")), None),
+        configs={name: _get_configuration(result) for name, result in servers.items()},
     )
+
+
+def _get_configuration(result: Mapping[str, Any]) -> Any:
+    return result.get("configuration") or str(result.get("msg", "the run does not include that host."))
 
 
 def _require_program(node: NodeOptions) -> None:

@@ -26,10 +26,9 @@ attributes:
     support: full
 options:
   servers:
-    description: The field C(server) from M(custodes.security_dr.vault_protection_host_info), for each node.
-    type: list
-    elements: dict
-    default: []
+    description: The result of the module C(_vault_configuration_info), by the name of each node.
+    type: dict
+    default: {}
 """
 
 EXAMPLES = r"""

@@ -50,7 +50,7 @@ def works(cluster):
 
 def prove(world, program):
     request = {"login": world.login, "key_shares": world.shares, "new_program": str(binary(program))}
-    return run_proof(world.lab, world.cluster, world.store, world.directory, stanzas=["storage raft"], **request)[0]
+    return run_proof(world.lab, world.cluster, world.store, world.directory, **request)[0]
 
 
 @pytest.mark.parametrize(
@@ -91,11 +91,14 @@ def test_a_seal_that_the_new_program_lacks_breaks_it_and_the_escrow_shows_the_re
     with furnished_world(lab, OPENBAO, tmp_path, awskms=True) as world:
         world.cluster.client().write("sys/namespaces/team")
         world.cluster.client().write("team/sys/auth/ldap", type="ldap")
+        world.cluster.client().write("team/identity/entity", name="member")
         world.escrowed()
         world.backed_up()
         upgrade = prove(world, OPENBAO_2_7)["upgrade"]
     assert "awskms seal" in upgrade["breaks"][0]
     assert upgrade["dead_mounts"] == [*DIRECTORIES, "team/auth/ldap/"]
+    assert upgrade["compared"][-1]["total"] >= 2
+    assert not [text for text in upgrade["not_tested"] if "templated" in text]
 
 
 def test_the_runbook_moves_vault_to_openbao_and_keeps_the_way_back(lab, tmp_path):
@@ -147,6 +150,16 @@ def test_the_runbook_moves_a_server_to_raft(lab, tmp_path, monkeypatch, old, kin
     for _start in range(2):
         assert start(cluster).client(cluster.root_token).read("my-kv/app")["data"] == {"value": "kept"}
         cluster.stop()
+
+
+def test_a_setting_that_the_new_program_requires_breaks_the_upgrade(lab, tmp_path):
+    with furnished_world(lab, VAULT_1_19, tmp_path, awskms=True) as world:
+        world.cluster.configure(disable_mlock=None)
+        upgrade = prove(world, VAULT)["upgrade"]
+        switch(world.cluster, VAULT)
+        world.cluster.configure(disable_mlock=None)
+        assert not works(world.cluster)
+    assert ["disable_mlock" in text for text in upgrade["breaks"]] == [True], upgrade
 
 
 def add_templated_users(client):

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import json
+import sys
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
@@ -107,7 +108,11 @@ def test_the_playbook_names_the_mounts_that_openbao_2_7_breaks(with_ldap, tmp_pa
         "vault_key_shares": world.shares,
         "vault_binary": new,
     }
-    playbook = Playbook(variables, tmp_path / "run", None, "playbooks/prove_vault.yml")
+    local = {"ansible_connection": "local", "ansible_become": False, "ansible_python_interpreter": sys.executable}
+    node = {**local, "vault_api_addr": world.cluster.nodes[0].address, "vault_recovery_service": "custodes-lab-none"}
+    inventory = tmp_path / "inventory.json"
+    inventory.write_text(json.dumps({"vault": {"hosts": {"node": node}}}))
+    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/prove_vault.yml")
     finished = playbook.run("-v")
     assert finished.rc == 2, finished.output
     record = json.loads((playbook.cwd / "vault-proof.json").read_text())
@@ -116,6 +121,7 @@ def test_the_playbook_names_the_mounts_that_openbao_2_7_breaks(with_ldap, tmp_pa
     assert (upgrade["verdict"], upgrade["old_program_works"], len(upgrade["breaks"])) == ("breaks", False, 1)
     assert upgrade["dead_mounts"] == ["auth/my-ldap/", "auth/my-radius/", "my-ldap/"]
     assert all(one["total"] for one in upgrade["compared"])
+    assert not [text for text in upgrade["not_tested"] if "configuration" in text]
     shown = finished.output + (playbook.cwd / "vault-proof.html").read_text() + json.dumps(record)
     assert not [secret for secret in (VALUE, *world.shares, world.login["secret_id"]) if secret in shown]
 

@@ -30,6 +30,7 @@ RARE = {
     "unix": ("socket", {"address": "/run/logs/audit.sock", "socket_type": "unix"}),
     "abstract": ("socket", {"address": "@audit", "socket_type": "unixgram"}),
     "unix-in-usr": ("socket", {"address": "/usr/local/custodes-lab/audit.sock", "socket_type": "unix"}),
+    "unix-in-dev": ("socket", {"address": "/dev/custodes-lab", "socket_type": "unix"}),
     "syslog": ("syslog", {}),
     "file": ("file", {"file_path": "/srv/logs/audit.log"}),
     "file-in-usr": ("file", {"file_path": "/usr/local/custodes-lab/audit.log"}),

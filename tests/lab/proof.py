@@ -12,6 +12,9 @@ from unittest import mock
 
 import hvac
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrows import locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.public_config import make_public
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_config import read_configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import find_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import prove
@@ -87,5 +90,8 @@ def run_proof(lab, cluster, store, directory, *, has_kms=True, **request):
         options["seal_credentials"] = {"access_key": "no-access", "secret_key": "no-access"}
     stores = [open_store(store)], [open_store(locate_escrow(store))]
     canaries = [CANARY] if request.get("login") else []
+    if request.get("new_program"):
+        server = find_server(0, cluster.nodes[0].port)
+        request["configs"] = {"node": make_public(read_configuration(server), server)}
     record = prove(Request(*stores, NodeOptions(**options), canaries=canaries, **request), os.environ)
     return record, {check["id"]: check for check in record["checks"]}

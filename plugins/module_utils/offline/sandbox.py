@@ -39,6 +39,9 @@ SYSTEM_PATHS = (
 NO_BUBBLEWRAP = "the package bubblewrap is not installed"
 _MAX_SINKS = 32
 _UNIX_KINDS = {"unix": socket.SOCK_STREAM, "unixgram": socket.SOCK_DGRAM, "unixpacket": socket.SOCK_SEQPACKET}
+_DEVICES = Path("/dev")
+_OWN_DEVICES = ("core", "fd", "log", "ptmx", "stderr", "stdin", "stdout")
+"""The links that bwrap creates in /dev, and the socket for syslog."""
 _ANY_HOST = (None, "0.0.0.0", "::")  # noqa: S104 - a client that dials one of these reaches loopback
 
 
@@ -156,26 +159,39 @@ class Sandbox:
             self._network.resolve(host)
         self._write_hosts()
 
-    def _provide_file(self, path: str) -> None:
-        """The server itself creates a file wherever it can write."""
+    def _provide_file(self, address: str) -> None:
+        path = self._locate(address)
         if self._is_read_only(path):
             with self._substitute(path) as file:
                 os.close(open_file(file, os.O_WRONLY | os.O_CREAT))
+        else:
+            # The server creates the file, but not the directory to which a link leads.
+            make_directory(self._get_own(path.parent))
 
     def _provide_unix(self, address: str, kind: int) -> None:
-        path = os.path.normpath(os.path.join(self.home, address))
+        path = self._locate(address)
         if address.startswith("@"):
             sink = self._stack.enter_context(self.create_socket(kind, socket.AF_UNIX))
             sink.bind(f"\0{address[1:]}")
             serve(self._stack, sink, drain)
-        elif self._is_read_only(path):
+        elif self._is_read_only(path) or (path.parent == _DEVICES and path.name not in _OWN_DEVICES):
             with self._substitute(path) as file:
                 self._listen(file, kind)
         else:
-            # As a mount point, an untrusted path could lead bwrap outside. So could a link that the server has made.
-            file = self._directory.resolve() / "root" / path.lstrip("/")
-            if os.path.realpath(file) == str(file):
-                self._listen(file, kind)
+            # As a mount point, any other untrusted path could lead bwrap outside.
+            self._listen(self._get_own(path), kind)
+
+    def _locate(self, address: str) -> Path:
+        """Return an absolute path in the sandbox, which has the host's links in its read-only directories."""
+        path = Path(os.path.normpath(os.path.join(self.home, address)))
+        return Path(os.path.realpath(path)) if self._is_read_only(path) else path
+
+    def _get_own(self, path: Path) -> Path:
+        """Return where the host has a writable path of the sandbox. Raises OSError if it has a link."""
+        own = self._directory.resolve() / "root" / str(path).lstrip("/")
+        if os.path.realpath(own) != str(own):
+            raise OSError(f"{path} has a link")
+        return own
 
     def _listen(self, file: Path, kind: int) -> None:
         sink = self._stack.enter_context(socket.socket(socket.AF_UNIX, kind))
@@ -184,23 +200,21 @@ class Sandbox:
             sink.bind(f"/proc/self/fd/{directory.handle}/{file.name}")
         serve(self._stack, sink, drain)
 
-    def _is_read_only(self, path: str) -> bool:
-        """Return whether a path is in one of the host's directories, and has no link that could lead elsewhere."""
-        is_inside = any(top in Path(path).parents for top in self._read_only)
-        return is_inside and os.path.realpath(path) == path and not os.path.isdir(path)
+    def _is_read_only(self, path: Path) -> bool:
+        return any(top in path.parents for top in self._read_only)
 
     @contextmanager
-    def _substitute(self, path: str) -> Iterator[Path]:
-        """Yield a file for the block to create. From its next start, the server sees that file at a read-only path."""
+    def _substitute(self, path: Path) -> Iterator[Path]:
+        """Yield a file for the block to create. From its next start, the server sees that file at `path`."""
         file = self._directory / f"audit-{len(self._substitutes)}"
         yield file
-        self._substitutes[Path(path)] = file
+        self._substitutes[path] = file
         self.needs_restart = True
 
     def _iter_substitute_mounts(self) -> Iterator[str]:
         """A read-only directory takes no new mount point, so a tmpfs with the same entries covers it."""
         parents = {next(filter(_is_listable, path.parents)) for path in self._substitutes}
-        for parent in sorted(parents):
+        for parent in sorted(parents - {_DEVICES}):
             yield from ("--tmpfs", str(parent))
             for entry in parent.iterdir():
                 is_replaced = any(path.is_relative_to(entry) for path in self._substitutes)

@@ -20,7 +20,7 @@ from .products import read_variable
 from .seal import Seal
 
 _EARLIER_KEYWORDS = {"storage": "backend", "ha_storage": "ha_backend"}
-_SEAL_KEYWORDS = ("hsm", "seal", "kms")
+SEAL_KEYWORDS = ("hsm", "seal", "kms")
 _VARIABLE = re.compile(r"""(?ms)^[ \t]*(\w+)[ \t]*=[ \t]*(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|([^\n]*))""")
 
 
@@ -99,7 +99,7 @@ class Configuration:
 
     def list_seals(self, environment: Mapping[str, str]) -> list[Seal]:
         """Return the seals with the options from the environment. A seal that a migration has disabled is last."""
-        stanzas = [stanza for keyword in _SEAL_KEYWORDS for stanza in self.list_stanzas(keyword)]
+        stanzas = [stanza for keyword in SEAL_KEYWORDS for stanza in self.list_stanzas(keyword)]
         seals = [Seal.resolve(stanza.type, stanza.options, environment) for stanza in stanzas]
         kind = read_variable(environment, "SEAL_TYPE")
         if kind and all(seal.type != kind for seal in seals):

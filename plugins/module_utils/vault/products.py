@@ -174,11 +174,3 @@ def seal_type(response: Mapping[str, Any]) -> Optional[str]:
 def _is_at_least(versions: Mapping[str, tuple[int, ...]], product: Optional[str], version: Optional[str]) -> bool:
     first_version = versions.get(product or "")
     return first_version is not None and parse_version(version) >= first_version
-
-
-def list_lacking_stanzas(product: Optional[str]) -> set[str]:
-    """Return the stanzas of other servers with Raft storage that this one refuses, such as ``ha_storage consul``."""
-    if product != OPENBAO:
-        return set()
-    others = ("consul", "dynamodb", "etcd", "gcs", "mysql", "spanner", "zookeeper")
-    return {"service_registration consul", *(f"ha_storage {name}" for name in others)}

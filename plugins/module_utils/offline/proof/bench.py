@@ -15,6 +15,7 @@ from typing import Any
 from ...backup.fetch import FetchResult
 from ...base.files import new_file
 from ...base.paths import make_directory, open_for_reading
+from ...node.public_config import PublicConfig
 from ...snapshot.passport import Passport, get_passport
 from ...stores.base import Store
 from ..node import Restored, restored_node
@@ -33,7 +34,7 @@ class Request:
         key_shares: as they were entered, also the invalid and the repeated ones.
         new_program: the server program to compare with the present one, or "".
         token: for that comparison, if the key shares give no root token.
-        stanzas: those of a server's configuration, such as ``storage raft``, or None if no node was read.
+        configs: the configuration of each node by its name, or the reason why it was not read.
     """
 
     stores: Sequence[Store]
@@ -44,7 +45,7 @@ class Request:
     key_shares: Sequence[str] = ()
     new_program: str = ""
     token: str = ""
-    stanzas: Sequence[str] | None = None
+    configs: Mapping[str, PublicConfig | str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, repr=False)

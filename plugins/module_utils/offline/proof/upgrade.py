@@ -18,13 +18,13 @@ from ...vault.client import VaultClient
 from ...vault.dead_mounts import Mount, format_mounts, is_external
 from ...vault.generate_root import generate_root
 from ...vault.health import read_health
-from ...vault.products import list_lacking_stanzas
 from ..node import Restored, choose_binary
 from ..secrets_objects import Cluster
 from . import probes
 from .access import Access, compare_access, read_access
 from .bench import Bench, Request, Subject
 from .content import Content, Tally, compare, read_content, read_mounts
+from .startup import Startup
 
 SAFE, BREAKS, UNKNOWN = "safe", "breaks", "unknown"
 _OLD_PROGRAM_SECONDS = 30.0
@@ -119,6 +119,8 @@ class Comparison:
             except CustodesError as error:
                 result.gaps.append(f"The comparison has stopped. {error}")
             break
+        if restorable:
+            self._check_configurations(restorable[0])
         if restorable and restorable[0].is_shamir and seal_type != "shamir":
             result.gaps.append(f"The new program was not started with the {seal_type} seal.")
         return result
@@ -173,7 +175,6 @@ class Comparison:
             raise
         except CustodesError as error:
             result.breaks.append(f"The new program does not {step}. {error}")
-        self._check_configuration()
         self._note_gaps(baseline)
 
     def _compare_content(self, old: Content, new: Content, admin: VaultClient) -> None:
@@ -238,14 +239,13 @@ class Comparison:
             else f"{result.old} still ran on the data afterward, but no vendor promises that. To be sure, {restore}."
         )
 
-    def _check_configuration(self) -> None:
-        """The node has already started with the cluster's seal and storage."""
-        result, stanzas = self._result, self._request.stanzas
-        lacking = list_lacking_stanzas(result.new.product) - list_lacking_stanzas(result.old.product)
-        if stanzas is None and lacking:
-            result.gaps.append("No node's configuration was read, and the new program lacks some kinds of stanzas.")
-        elif missing := sorted(lacking.intersection(stanzas or ())):
-            result.breaks.append(f"{result.new} lacks these parts of the configuration: {', '.join(missing)}.")
+    def _check_configurations(self, subject: Subject) -> None:
+        bench, request = self._bench, self._request
+        seal = bench.options.get_seal(subject.passport, bench.environ)
+        old_program = choose_binary(bench.options, subject.snapshot.manifest or {})
+        findings = Startup(bench, seal, old_program, request.new_program).check(request.configs)
+        self._result.breaks += findings.breaks
+        self._result.gaps += findings.gaps
 
     def _note_gaps(self, baseline: _Baseline) -> None:
         result, old = self._result, baseline.content
