@@ -19,7 +19,7 @@ from benchmarks._measure import BenchmarkError, Row, main, note
 from benchmarks.restored import send
 from lab import Lab
 from lab.playbook import make_origin, take_snapshot
-from lab.proof import run_proof
+from lab.proof import read_configs, run_proof
 from lab.restored import node_options
 
 
@@ -32,13 +32,14 @@ def measure() -> Iterator[Row]:
         note(f"writing {count} secrets")
         send(cluster, "POST", [f"secret/data/many/{number % 100}/{number}" for number in range(count)], 32)
         store = {"type": "filesystem", "path": str(take_snapshot(cluster, directory / "store").parent)}
+        request = {"key_shares": origin.keys, "configs": read_configs(cluster)}
         cluster.stop()
         node = NodeOptions(**node_options(lab, cluster, directory / "work"), key_shares=origin.keys)
         settings = restore_test.Settings([open_store(store)], node, [origin.seed.canary], 50, directory / "state", None)
         started = time.monotonic()
         problem = restore_test.run(settings, {})["problem"]
         test_seconds = time.monotonic() - started
-        record = run_proof(lab, cluster, store, directory, key_shares=origin.keys, new_program=node.vault_binary)[0]
+        record = run_proof(lab, cluster, store, directory, new_program=node.vault_binary, **request)[0]
         proof_seconds = time.monotonic() - started - test_seconds
         if problem or record["upgrade"]["verdict"] != "safe":
             raise BenchmarkError(problem or str(record["upgrade"]))

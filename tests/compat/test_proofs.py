@@ -16,7 +16,7 @@ from lab import Lab
 from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, binary, identify
 from lab.playbook import ROOT
 from lab.processes import LabError
-from lab.proof import furnished_world, list_dead, run_proof
+from lab.proof import furnished_world, list_dead, read_configs, run_proof
 
 DIRECTORIES = ["auth/my-ldap/", "auth/my-radius/", "my-ldap/"]
 OF_VAULT = sorted([*DIRECTORIES, "agent-registry/", "auth/my-aws/", "my-aws/"])
@@ -50,6 +50,7 @@ def works(cluster):
 
 def prove(world, program):
     request = {"login": world.login, "key_shares": world.shares, "new_program": str(binary(program))}
+    request["configs"] = read_configs(world.cluster)
     return run_proof(world.lab, world.cluster, world.store, world.directory, **request)[0]
 
 

@@ -83,6 +83,12 @@ def furnished_world(lab, program, directory, **options):
         world.stop()
 
 
+def read_configs(cluster):
+    """Return the configurations of the running nodes, as the playbook reads them."""
+    servers = {node.name: find_server(0, node.port) for node in cluster.nodes}
+    return {name: make_public(read_configuration(server), server) for name, server in servers.items()}
+
+
 def run_proof(lab, cluster, store, directory, *, has_kms=True, **request):
     """Return the record, and its checks by ID."""
     options = node_options(lab, cluster, directory / "proof")
@@ -90,8 +96,5 @@ def run_proof(lab, cluster, store, directory, *, has_kms=True, **request):
         options["seal_credentials"] = {"access_key": "no-access", "secret_key": "no-access"}
     stores = [open_store(store)], [open_store(locate_escrow(store))]
     canaries = [CANARY] if request.get("login") else []
-    if request.get("new_program"):
-        server = find_server(0, cluster.nodes[0].port)
-        request["configs"] = {"node": make_public(read_configuration(server), server)}
     record = prove(Request(*stores, NodeOptions(**options), canaries=canaries, **request), os.environ)
     return record, {check["id"]: check for check in record["checks"]}

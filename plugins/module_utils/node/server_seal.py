@@ -62,9 +62,3 @@ def read_plugin_config(server: ServerProcess, config: Configuration) -> str:
 def read_audit_config(config: Configuration) -> str:
     """Return the HCL for OpenBao's audit devices."""
     return "".join(hcl.format_item(stanza.item) for stanza in config.list_stanzas("audit"))
-
-
-def list_stanza_kinds(config: Configuration) -> list[str]:
-    """Return the stanzas that need a built-in backend, such as ``service_registration consul``."""
-    stanzas = {keyword: config.get_stanza(keyword) for keyword in ("storage", "ha_storage", "service_registration")}
-    return [f"{keyword} {stanza.type}" for keyword, stanza in stanzas.items() if stanza]

@@ -25,7 +25,7 @@ from ..node.agent_jobs import SECRET_ID
 from ..node.own_addresses import list_own_addresses
 from ..node.server_config import read_configuration
 from ..node.server_process import find_data_directory, find_server_unit
-from ..node.server_seal import get_program, list_stanza_kinds, read_audit_config, read_plugin_config, read_seals
+from ..node.server_seal import get_program, read_audit_config, read_plugin_config, read_seals
 from ..offline.sandbox import find_obstacle
 from ..stores import open_store
 from ..stores.options import parse_stores
@@ -48,7 +48,6 @@ class Server(TypedDict, total=False):
         seals: the public options of each seal, by its type.
         seal_ca: the certificates with which a transit seal verifies its cluster.
         plugin_config, audit_config: parts of the server's configuration, as HCL.
-        stanzas: see `list_stanza_kinds`.
         config_problem: why the configuration cannot be read, or "". The values from it are then unknown.
         is_in_container: whether the paths of the server mean other files on this host.
     """
@@ -63,7 +62,6 @@ class Server(TypedDict, total=False):
     seal_ca: str
     plugin_config: str
     audit_config: str
-    stanzas: list[str]
     config_problem: str
     is_in_container: bool
 
@@ -221,7 +219,6 @@ def _inspect_server(run: Run, service: str | None, port: int) -> Server:
         "seal_ca": select_certificates("".join(certificates)),
         "plugin_config": read_plugin_config(process, config),
         "audit_config": read_audit_config(config),
-        "stanzas": list_stanza_kinds(config),
         "config_problem": config_problem,
         "is_in_container": not is_same_program,
     }

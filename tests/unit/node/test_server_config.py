@@ -43,7 +43,7 @@ def test_a_later_file_replaces_the_storage_and_adds_listeners(tmp_path):
     }
     config = read_configuration(make_server(tmp_path, files, "-config=first", "--config=d/", "-config=./d/b.hcl"))
     assert (config.api_addr, config.raft_options) == ("a", {"node_id": "n"})
-    assert server_seal.list_stanza_kinds(config) == ["storage raft"]
+    assert config.get_stanza("storage").type == "raft"
     assert [stanza.type for stanza in config.list_stanzas("listener")] == ["tcp", "unix"]
 
 
