@@ -175,7 +175,7 @@ def _iter_values(entity: Identity, groups: Sequence[Identity]) -> Iterator[tuple
 
 def _list_paths(rules: Sequence[str], values: Mapping[str, str]) -> list[str]:
     """Return each rule's own path, and a path that only its wildcards match. A value can be a wildcard, too."""
-    paths = set()
+    paths: set[str] = set()
     for rule in rules:
         # The server, too, skips a rule for which the entity has no value.
         with suppress(KeyError):
@@ -196,7 +196,7 @@ class _Examiner:
         try:
             client, accessor = self._enter(question.namespace)
             alias = _provide_alias(client, question.entity_id, accessor)
-            body = {"entity_alias": alias, "policies": [question.policy]}
+            body: dict[str, object] = {"entity_alias": alias, "policies": [question.policy]}
             body["no_default_policy"] = question.policy != "default"
             login = client.request("POST", f"auth/token/create/{_NAME}", json=body)["auth"]
             if login["entity_id"] != question.entity_id:
