@@ -21,12 +21,14 @@
       when: hostvars['localhost'].configuration_hosts is undefined
 
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        any_host_in: [localhost, "{{ __configuration_hosts }}"]
+        all_hosts_in: ["{{ __configuration_hosts }}"]
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
       vars:
         __configuration_hosts: "{{ hostvars['localhost'].configuration_hosts | default(hostvars['localhost'].__vault_sites.group) | default('vault') }}"
-        __check_limit_any_host_in: [localhost, "{{ __configuration_hosts }}"]
-        __check_limit_all_hosts_in: ["{{ __configuration_hosts }}"]
 
 - name: Save the configuration of all hosts
   hosts: "{{ hostvars['localhost'].configuration_hosts | default(hostvars['localhost'].__vault_sites.group) | default('vault') }}"

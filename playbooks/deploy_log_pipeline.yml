@@ -18,11 +18,12 @@
   gather_facts: false
   tasks:
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        allow_tags: true
+        any_host_in: ["{{ 'localhost' if hostvars['localhost'].fluent_bit_manifest | default('') else log_pipeline_hosts | default('all') }}"]
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
-      vars:
-        __check_limit_allow_tags: true
-        __check_limit_any_host_in: ["{{ 'localhost' if hostvars['localhost'].fluent_bit_manifest | default('') else log_pipeline_hosts | default('all') }}"]
 
 - name: Deploy the log pipeline
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.

@@ -16,12 +16,14 @@
   gather_facts: false
   tasks:
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        allow_tags: true
+        any_host_in:
+          - "{{ 'localhost' if hostvars['localhost'].monitoring_rules_kubernetes_manifest | default('') else __monitoring_hosts | join(',') }}"
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
       vars:
-        __check_limit_allow_tags: true
-        __check_limit_any_host_in:
-          - "{{ 'localhost' if hostvars['localhost'].monitoring_rules_kubernetes_manifest | default('') else __monitoring_hosts | join(',') }}"
         __monitoring_hosts:
           - "{{ monitoring_alertmanager_hosts | default('alertmanager') }}"
           - "{{ monitoring_hosts | default('prometheus') }}"

@@ -22,11 +22,12 @@
   gather_facts: false
   tasks:
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        allow_tags: true
+        any_host_in: ["{{ vault_server_group | default('vault:vault_site_b' if 'vault_site_b' in groups else 'vault') }}"]
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
-      vars:
-        __check_limit_allow_tags: true
-        __check_limit_any_host_in: ["{{ vault_server_group | default('vault:vault_site_b' if 'vault_site_b' in groups else 'vault') }}"]
 
     - name: Find the active site
       ansible.builtin.import_tasks: tasks/active_site.yml

@@ -13,11 +13,12 @@
   gather_facts: false
   tasks:
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        allow_tags: true
+        any_host_in: ["{{ vault_restore_test_hosts | default('vault_restore_test') }}"]
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
-      vars:
-        __check_limit_allow_tags: true
-        __check_limit_any_host_in: ["{{ vault_restore_test_hosts | default('vault_restore_test') }}"]
 
 - name: Deploy the restore test
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.

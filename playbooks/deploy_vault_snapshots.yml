@@ -15,12 +15,14 @@
   gather_facts: false
   tasks:
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        allow_tags: true
+        any_host_in:
+          - "{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default(__vault_snapshot_groups) }}"
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
       vars:
-        __check_limit_allow_tags: true
-        __check_limit_any_host_in:
-          - "{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default(__vault_snapshot_groups) }}"
         __vault_snapshot_groups: "{{ 'vault:vault_site_b' if 'vault_site_b' in groups else 'vault' }}"
 
 - name: Deploy Vault snapshots to hosts

@@ -20,11 +20,12 @@
   gather_facts: false
   tasks:
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        allow_tags: true
+        any_host_in: [localhost]
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
-      vars:
-        __check_limit_allow_tags: true
-        __check_limit_any_host_in: [localhost]
 
 - name: Run the disaster recovery drill
   hosts: localhost

@@ -12,12 +12,13 @@
   gather_facts: false
   tasks:
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        needs_nodes: true
+        any_host_in: [localhost]
+        all_hosts_in: "{{ ['vault', 'vault_site_b'] | select('in', groups) | list }}"
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
-      vars:
-        __check_limit_needs_nodes: true
-        __check_limit_any_host_in: [localhost]
-        __check_limit_all_hosts_in: "{{ ['vault', 'vault_site_b'] | select('in', groups) | list }}"
 
 - name: Fail back to the first site
   hosts: localhost:vault:vault_site_b

@@ -19,10 +19,11 @@
   gather_facts: false
   tasks:
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        any_host_in: [localhost]
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
-      vars:
-        __check_limit_any_host_in: [localhost]
 
     - name: Read the configuration without its secrets
       custodes.security_dr._vault_configuration_info:

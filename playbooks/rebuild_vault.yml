@@ -23,11 +23,13 @@
         __active_site_alone: true
 
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        any_host_in: [localhost, "{{ __rebuild_group }}"]
+        all_hosts_in: ["{{ __rebuild_group }}"]
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
       vars:
-        __check_limit_any_host_in: [localhost, "{{ __rebuild_group }}"]
-        __check_limit_all_hosts_in: ["{{ __rebuild_group }}"]
         __rebuild_group: "{{ hostvars['localhost'].__vault_sites.group | default('vault') }}"
 
 - name: Fetch the saved configuration

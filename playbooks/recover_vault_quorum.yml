@@ -24,12 +24,13 @@
         __active_site_alone: true
 
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        needs_nodes: true
+        any_host_in: [localhost]
+        all_hosts_in: "{{ [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list }}"
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
-      vars:
-        __check_limit_needs_nodes: true
-        __check_limit_any_host_in: [localhost]
-        __check_limit_all_hosts_in: "{{ [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list }}"
 
 # plugins/module_utils/recovery/quorum/decide.py decides what each step does.
 - name: Recover the quorum

@@ -17,10 +17,11 @@
   gather_facts: false
   tasks:
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        any_host_in: ["{{ monitoring_alertmanager_hosts | default('alertmanager') }}"]
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
-      vars:
-        __check_limit_any_host_in: ["{{ monitoring_alertmanager_hosts | default('alertmanager') }}"]
 
 - name: Test the delivery from each Alertmanager
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.

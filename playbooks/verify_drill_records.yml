@@ -16,10 +16,11 @@
   gather_facts: false
   tasks:
     - name: Check the selected hosts and tags
-      ansible.builtin.import_tasks: tasks/check_limit.yml
+      custodes.security_dr._check_selection:
+        any_host_in: [localhost]
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
       tags: always
-      vars:
-        __check_limit_any_host_in: [localhost]
 
 - name: Verify the drill records
   hosts: localhost

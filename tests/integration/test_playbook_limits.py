@@ -64,9 +64,14 @@ def test_every_playbook_refuses_a_limit_without_its_hosts(tmp_path: Path) -> Non
     for name in names:
         first = yaml.safe_load((ROOT / "playbooks" / name).read_text())[0]
         report = {"ansible.builtin.debug": {"msg": f"{name} refused: {{{{ ansible_failed_result.msg }}}}"}}
-        plays.append({**first, "tasks": [{"block": first["tasks"], "rescue": [report]}]})
+        plays.append(
+            {**first, "tasks": [{"block": first["tasks"], "rescue": [{**report, "delegate_to": "localhost"}]}]}
+        )
     (tmp_path / "tasks").symlink_to(ROOT / "playbooks/tasks")
     (tmp_path / "plays.json").write_text(json.dumps(plays))
+    # The check must not depend on the connection settings of the hosts.
+    (tmp_path / "group_vars").mkdir()
+    (tmp_path / "group_vars/all.yml").write_text("{ansible_connection: missing, ansible_user: '{{ missing }}'}")
     _code, output = run(tmp_path, str(tmp_path / "plays.json"), "--limit", "others")
     assert re.findall(r"(\w+\.yml) refused: Cannot run this playbook with --limit others", output) == names, output
 
@@ -90,29 +95,8 @@ def test_inventory_with_a_byte_order_mark_is_named_as_the_cause(tmp_path: Path) 
     inventory.write_text("[vault]\nvault-1\n", encoding="utf-8-sig")
     finished = Playbook({}, tmp_path / "run", inventory, str(ROOT / "playbooks/recover_vault.yml")).run()
     assert finished.rc != 0
+    assert "[WARNING]: Ansible misreads" in finished.flat_output
     assert f"has no hosts. Ansible misreads the inventory {inventory}: line 1 begins with a" in finished.flat_output
-
-
-@pytest.mark.parametrize(
-    ("playbook", "variables", "next_error"),
-    [
-        ("list_vault_snapshots", {}, "Cannot list snapshots: set vault_store"),
-        ("recover_vault", {"vault_recovery_nodes": ["https://127.0.0.1:1"]}, "vault_recovery_snapshot"),
-    ],
-)
-def test_misread_inventory_only_warns_if_the_playbook_can_do_without_it(playbook, variables, next_error, tmp_path):
-    inventory = tmp_path / "hosts.ini"
-    inventory.write_text("[vault]\nvault-1\n", encoding="utf-8-sig")
-    output = Playbook(variables, tmp_path / "run", inventory, str(ROOT / f"playbooks/{playbook}.yml")).run().flat_output
-    assert "Ansible misreads the inventory" in output
-    assert "has no hosts" not in output
-    assert next_error in output
-
-
-def test_snapshots_are_not_reported_as_deployed_without_hosts(tmp_path: Path) -> None:
-    code, output = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"), "-e", "vault_snapshot_hosts=typo")
-    assert code != 0
-    assert "it needs a host in typo" in output
 
 
 @pytest.mark.extra

@@ -1,0 +1,52 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Fail if --limit or --tags excludes required hosts or steps. The decision is in module_utils/base/selection.py."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ansible.plugins.action import ActionBase
+from ansible.template import trust_as_template
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.inventory_files import find_problems
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.selection import Needs, Selection, find_refusal
+
+SPEC: dict[str, dict[str, Any]] = {
+    "any_host_in": {"type": "list", "elements": "str", "required": True},
+    "all_hosts_in": {"type": "list", "elements": "str", "default": []},
+    "needs_nodes": {"type": "bool", "default": False},
+    "allow_tags": {"type": "bool", "default": False},
+}
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        needs = Needs(**self.validate_argument_spec(argument_spec=SPEC)[1])
+        variables = task_vars or {}
+        problems = find_problems(map(str, variables["ansible_inventory_sources"]))
+        for problem in problems:
+            Display().warning(problem)
+        names_nodes = "vault_recovery_nodes" in variables or "vault_recovery_kubernetes" in variables
+        selection = Selection(
+            hosts=set(variables["ansible_play_hosts_all"]),
+            match=self._match,
+            limit=variables.get("ansible_limit"),
+            tags=variables["ansible_run_tags"],
+            knows_nodes=bool(variables["groups"]["all"]) or names_nodes,
+            inventory_problems=problems,
+        )
+        refusal = find_refusal(needs, selection)
+        return {"failed": True, "msg": refusal} if refusal else {"changed": False}
+
+    def _match(self, pattern: str) -> list[str]:
+        """Only this lookup offers Ansible's host patterns as a public interface."""
+        lookup = trust_as_template("q('ansible.builtin.inventory_hostnames', pattern)")
+        return list(self._templar.evaluate_expression(lookup, local_variables={"pattern": pattern}))
