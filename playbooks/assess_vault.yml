@@ -45,10 +45,10 @@
     - name: Assess the cluster
       ansible.builtin.import_tasks: tasks/assess.yml
       vars:
-        __assess_vault: "{{ vault_assess_vault | default({}) }}"
+        __assess_vault: "{{ vault_assess_vault | default({}, true) }}"
         __assess_stores: >-
           {{ vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true)
           + vault_escrow_stores | default([]) | custodes.security_dr.stores('vault_escrow_stores', controller=true) }}
-        __assess_rpo: "{{ vault_rpo | default('') }}"
-        __assess_directory: "{{ vault_assess_directory | default('.') }}"
-        __assess_fail_on: "{{ vault_assess_fail_on | default('never') }}"
+        __assess_rpo: "{{ vault_rpo | default(none) }}"
+        __assess_directory: "{{ vault_assess_directory | default('.', true) }}"
+        __assess_fail_on: "{{ vault_assess_fail_on | default('never', true) }}"

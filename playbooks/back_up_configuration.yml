@@ -43,7 +43,7 @@
     - name: Fail if no store is set
       ansible.builtin.fail:
         msg: "Cannot save the configuration: set vault_store. Nothing was stored."
-      when: vault_recovery_store | default(vault_store, true) | default({}) | length == 0
+      when: vault_recovery_store | default(vault_store, true) | default({}, true) | length == 0
 
     - name: Pack, encrypt and store the files
       check_mode: false

@@ -33,7 +33,7 @@
       or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true) }}
   module_defaults:
     custodes.security_dr.vault_snapshot_diff_info: >-
-      {{ ({'key_shares': vault_key_shares | custodes.security_dr.key_shares('vault_key_shares')} if vault_key_shares is defined else {})
+      {{ ({'key_shares': vault_key_shares | custodes.security_dr.key_shares('vault_key_shares')} if vault_key_shares | default(none) else {})
       | combine(vault_secrets_node | default({})) }}
   tasks:
     - name: Compare the snapshots

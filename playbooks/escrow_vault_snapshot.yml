@@ -58,7 +58,7 @@
       no_log: true
       register: __vault_escrow_prompt
       when:
-        - vault_escrow_key_shares | default(vault_key_shares) | default([]) | length == 0
+        - vault_escrow_key_shares | default(vault_key_shares) | default([], true) | length == 0
         - not ansible_check_mode
 
 - name: Create the escrow snapshot

@@ -44,4 +44,4 @@
           confirm: "{{ vault_failover_confirm | default('') }}"
           lost: "{{ vault_failover_lost | default([]) }}"
           command: "{{ vault_failover_command | default('') }}"
-          directory: "{{ vault_failover_directory | default('vault-failover') }}"
+          directory: "{{ vault_failover_directory | default('vault-failover', true) }}"

@@ -165,7 +165,7 @@
           custodes.security_dr._vault_protection_summary:
             hosts: "{{ __vault_protect_prepared.hosts | list }}"
             proof: "{{ __vault_protect_proof }}"
-            directory: "{{ vault_assess_directory | default('.') }}"
+            directory: "{{ vault_assess_directory | default('.', true) }}"
             cluster_region: "{{ vault_assess_region | default(omit, true) }}"
             seal_region: "{{ vault_assess_seal_region | default(omit, true) }}"
             sites: "{{ __vault_sites | default(omit) }}"

@@ -34,7 +34,7 @@
       # Without this result, the report says that the configuration was not tested.
       ignore_errors: true
       ignore_unreachable: true
-      when: hostvars['localhost'].vault_binary is defined and group_names | intersect(['vault', 'vault_site_b']) | length > 0
+      when: hostvars['localhost'].vault_binary | default(none) is truthy and group_names | intersect(['vault', 'vault_site_b']) | length > 0
 
 - name: Prove the recovery
   hosts: localhost

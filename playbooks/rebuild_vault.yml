@@ -50,7 +50,7 @@
     - name: Fail if no store is set
       ansible.builtin.fail:
         msg: "Cannot rebuild the cluster: set vault_store. Nothing was changed."
-      when: vault_recovery_store | default(vault_store, true) | default({}) | length == 0
+      when: vault_recovery_store | default(vault_store, true) | default({}, true) | length == 0
 
     - name: Prompt for the private age key
       custodes.security_dr.secret_prompt:

@@ -46,7 +46,7 @@
         prompt: Enter the key shares that were valid when the snapshot was taken, separated by spaces, or paste the output of operator init
       no_log: true
       register: __vault_login_prompt
-      when: not ansible_check_mode and vault_recovery_key_shares | default(vault_key_shares) | default([]) | length == 0
+      when: not ansible_check_mode and vault_recovery_key_shares | default(vault_key_shares) | default([], true) | length == 0
 
     - name: Create the credential with a temporary root token
       custodes.security_dr.vault_recovery_login:

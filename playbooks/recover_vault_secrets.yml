@@ -87,7 +87,7 @@
       no_log: true
       register: __vault_secrets_shares
       when:
-        - __vault_secrets_node.key_shares is not defined and vault_key_shares | default([]) | length == 0
+        - __vault_secrets_node.key_shares is not defined and vault_key_shares | default([], true) | length == 0
         - __vault_secrets_node.restored_role_id is not defined or (__vault_secrets_node.seal_options is not defined and
           __vault_secrets_node.seal_credentials is not defined)
 

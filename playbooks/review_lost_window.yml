@@ -42,7 +42,7 @@
     __vault_lost_window_options: "{{ vault_lost_window_options | default({}) }}"
     __vault_lost_window_recovery: >-
       {{ vault_lost_window_recovery | default(vault_recovery_directory) | default('vault-recovery') | custodes.security_dr.controller_path }}
-    __vault_lost_window_failover: "{{ vault_failover_directory | default('vault-failover') | custodes.security_dr.controller_path }}"
+    __vault_lost_window_failover: "{{ vault_failover_directory | default('vault-failover', true) | custodes.security_dr.controller_path }}"
     __vault_lost_window_has_times: >-
       {{ vault_lost_window_start is defined and vault_lost_window_end is defined and vault_lost_window_recovery is not defined }}
     __vault_lost_window_confirmation: "{{ vault_lost_window_confirm | default(__vault_lost_window_prompt.user_input) | default('') | string }}"

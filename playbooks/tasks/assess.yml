@@ -11,9 +11,9 @@
 - name: Read the cluster and its stores
   custodes.security_dr.vault_assessment_info:
     stores: "{{ __assess_stores | default(omit, true) }}"
-    rpo: "{{ __assess_rpo | string | default(omit, true) }}"
-    cluster_region: "{{ vault_assess_region | default(omit) }}"
-    seal_region: "{{ vault_assess_seal_region | default(omit) }}"
+    rpo: "{{ omit if __assess_rpo in [none, ''] else __assess_rpo | string }}"
+    cluster_region: "{{ vault_assess_region | default(omit, true) }}"
+    seal_region: "{{ vault_assess_seal_region | default(omit, true) }}"
     inventory: "{{ ansible_inventory_sources | select('exists') | list }}"
     sites: "{{ __vault_sites | combine(__assess_by_host) if __vault_sites is defined else omit }}"
   vars:

@@ -15,6 +15,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.redactio
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC
 
+_DEFAULT_IF_EMPTY = ("vault_rpo", "vault_store", "vault_protect_vault", "vault_protect_test_on_nodes")
+"""An INI inventory and -e have only "" for no value. For other variables, that text can turn a setting off."""
+
 
 def to_plain(value: Any) -> Any:
     """Return a variable with Python's own types. This also renders its templates and decrypts it."""
@@ -27,7 +30,12 @@ def to_plain(value: Any) -> Any:
 
 def read_set(variables: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
     """Return those of these variables of a host that have a value."""
-    return {name: value for name in names if name in variables and (value := to_plain(variables[name])) is not None}
+    values = {name: to_plain(variables[name]) for name in names if name in variables}
+    return {name: value for name, value in values.items() if not _is_unset(name, value)}
+
+
+def _is_unset(name: str, value: object) -> bool:
+    return value is None or (value == "" and name in _DEFAULT_IF_EMPTY)
 
 
 def list_login_secrets(login: Mapping[str, Any]) -> list[Any]:

@@ -318,6 +318,23 @@ def test_other_objects_are_refused_before_any_question_or_change(user, requests)
     assert (user.list_objects(), user.questions) == (before, [])
 
 
+@pytest.mark.parametrize(
+    ("path", "body"),
+    [
+        ("sys/auth/custodes/team", {"type": "userpass"}),
+        ("sys/mounts/custodes/team/app", {"type": "kv"}),
+        pytest.param("sys/namespaces/custodes", {}, marks=pytest.mark.openbao),
+    ],
+)
+def test_a_taken_mount_path_is_refused_before_any_question_or_change(user, pki, path, body):
+    pki.create(path, **body)
+    before = user.list_objects()
+    for check_mode in (False, True):
+        with pytest.raises(ProtectionError, match=path.split("/", 2)[2]):
+            user.protect(check_mode=check_mode)
+    assert (user.list_objects(), user.questions) == (before, [])
+
+
 def test_refusals_and_check_mode_change_nothing(user):
     before = user.list_objects()
     weak = user.root.request("POST", "auth/token/create", json={"policies": ["default"]})["auth"]["client_token"]

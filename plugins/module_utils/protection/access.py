@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import re
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Any, NamedTuple, Optional
 
@@ -128,11 +128,12 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
         follows: whether the second site runs as non-voters, or None without a second site.
 
     Raises:
-        ProtectionError: an object has one of the names, but is neither marked nor identical.
+        ProtectionError: an object has one of the names, but is neither marked nor identical, or a path is taken.
         VaultError: a request failed.
     """
     mounts = dict(approle.read_data(client, "sys/mounts") or {})
     mounts.update({f"auth/{path}": one for path, one in (approle.read_data(client, "sys/auth") or {}).items()})
+    _check_mount_paths(mounts, _list_namespaces(client))
     kv, method = mounts.get(f"{KV_MOUNT}/"), mounts.get(f"auth/{AUTH_MOUNT}/")
     kinds = {path: _get_kind(mount) for path, mount in mounts.items()}
     kinds.update({f"{KV_MOUNT}/": "kv2", f"auth/{AUTH_MOUNT}/": "approle"})
@@ -152,6 +153,25 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
             "Move or delete them."
         )
     return [step for step in steps if isinstance(step, Change)]
+
+
+def _list_namespaces(client: VaultClient) -> set[str]:
+    """Not every server has namespaces, and not every administrator may list them."""
+    with suppress(VaultApiError):
+        return _list(client, "sys/namespaces") or set()
+    return set()
+
+
+def _check_mount_paths(mounts: Iterable[str], namespaces: Iterable[str]) -> None:
+    """Vault refuses a new mount above another mount, and at the path of a namespace."""
+    own = (f"{KV_MOUNT}/", f"auth/{AUTH_MOUNT}/")
+    conflicts = [f"the mount {path}" for path in sorted(mounts) if path.startswith(own) and path not in own]
+    conflicts += [f"the namespace {path}" for path in namespaces if path in own]
+    if conflicts:
+        raise ProtectionError(
+            f"protect_vault needs the paths {' and '.join(own)} for its mounts, but Vault has {', '.join(conflicts)}. "
+            "Move each of these to another path."
+        )
 
 
 def _get_kind(mount: Mapping[str, Any]) -> str:

@@ -36,7 +36,7 @@ __dr_drill_settings:
     cert_auth_public_key: "{{ vault_recovery_auth.cert_auth_public_key | default(none) }}"
     cert_auth_private_key: "{{ vault_recovery_auth.cert_auth_private_key | default(none) }}"
   vault_recovery_canaries: "{{ vault_recovery_canaries | default([]) }}"
-  vault_recovery_snapshot: "{{ vault_recovery_snapshot | default('latest' if vault_store is defined else '') }}"
+  vault_recovery_snapshot: "{{ vault_recovery_snapshot | default('latest' if vault_store | default(none) else '') }}"
   logs_fault: "{{ dr_drill_logs_fault }}"
   logs_hosts: "{{ dr_drill_logs_hosts }}"
   logs_primary: "{{ dr_drill_logs_primary }}"

@@ -43,7 +43,7 @@ vault_recovery_origin_isolated: false
 
 # Key shares of the source cluster: recovery key shares for auto-unseal, or unseal key shares for a Shamir seal. Keep
 # them in Ansible Vault.
-vault_recovery_key_shares: "{{ vault_key_shares | default([]) }}"
+vault_recovery_key_shares: "{{ vault_key_shares | default([], true) }}"
 # Authentication options for the restored cluster, such as auth_method, role_id and secret_id.
 vault_recovery_auth: {}
 # Set to true if the node configuration allows generating a root token from key shares. Vault 2 and newer

@@ -73,7 +73,7 @@ vault_server_audit_file: ""
 # empty, the leader gives up leadership when it stops.
 vault_server_auth: {}
 # Key shares that unseal a restarted node if the cluster uses a Shamir seal. Keep them in Ansible Vault.
-vault_server_unseal_keys: "{{ vault_key_shares | default([]) }}"
+vault_server_unseal_keys: "{{ vault_key_shares | default([], true) }}"
 # Take a snapshot before the first node restarts with another version. By default, the role runs the nightly backup on the leader.
 vault_server_upgrade_snapshot: true
 # Existing directory on the controller for that snapshot, instead of the nightly backup. This option needs vault_server_auth.

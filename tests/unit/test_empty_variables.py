@@ -1,0 +1,43 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that a common variable without a value gets its default."""
+
+from __future__ import annotations
+
+import pytest
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import SETTINGS
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
+from tools.checkout import ROOT
+
+pytestmark = pytest.mark.parametrize("empty", [None, ""])
+
+
+def load(name):
+    return DataLoader().load_from_file(str(ROOT / name), trusted_as_template=True)
+
+
+def test_an_action_ignores_it_but_keeps_a_value_that_turns_a_setting_off(empty):
+    kept = {"vault_snapshot_recovery_role": "", "vault_snapshot_heartbeat": {}, "vault_protect_prove_again": False}
+    assert read_set({"vault_rpo": empty, "vault_protect_test_on_nodes": empty, **kept}, SETTINGS) == kept
+
+
+def test_the_assessment_gets_its_defaults(empty):
+    given = dict.fromkeys(("vault_rpo", "vault_assess_region", "vault_assess_fail_on"), empty)
+    variables = load("playbooks/assess_vault.yml")[-1]["tasks"][0]["vars"]
+    read, show = load("playbooks/tasks/assess.yml")
+    options = {**read["custodes.security_dr.vault_assessment_info"], **show["custodes.security_dr.vault_assessment_report"]}
+    templar = Templar(DataLoader(), {**variables, **given})
+    rendered = templar.template({name: options[name] for name in ("rpo", "cluster_region", "fail_on")})
+    assert to_plain(rendered) == {"fail_on": "never"}
+
+
+@pytest.mark.parametrize(
+    ("role", "name", "default"),
+    [("vault_recovery", "rpo", 93600), ("vault_recovery", "key_shares", []), ("vault_server", "unseal_keys", [])],
+)
+def test_a_role_gets_its_default(empty, role, name, default):
+    templar = Templar(DataLoader(), {"vault_rpo": empty, "vault_key_shares": empty})
+    assert templar.template(load(f"roles/{role}/defaults/main.yml")[f"{role}_{name}"]) == default
