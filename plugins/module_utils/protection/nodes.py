@@ -100,7 +100,7 @@ def _choose(client: VaultClient, host: Host, urls: Sequence[str], cluster_id: st
     problems = []
     for url in urls:
         try:
-            node = read_health(VaultClient(replace(client.connection, url=url, retries=0)))
+            node = read_health(VaultClient(replace(client.connection, url=url).for_polling()))
         except VaultConfigError as error:
             node = NodeHealth(url, reachable=False, problem=str(error))
         if node.serving and node.cluster_id == cluster_id:

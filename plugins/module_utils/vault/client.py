@@ -162,6 +162,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         self.endpoint = connection.url + self.proxy
         self._namespace = connection.namespace
         self._retries = connection.retries
+        self._waits_for_quota = connection.waits_for_quota or connection.retries > 0
         self._sleep = sleep
 
     def send(self, method: str, url: str, *, raise_exception: bool = True, **kwargs: Any) -> requests.Response:
@@ -184,7 +185,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
             send = partial(finish_in_time, send, max(timeout) if isinstance(timeout, tuple) else timeout)
         if method in SAFE_METHODS and raise_exception:
             send = partial(self._send_to_active_node, send)
-        if self._retries:
+        if self._waits_for_quota:
             send = partial(send_with_backoff, send, self._sleep, kwargs.get("data"))
         attempt = 0
         while True:
@@ -356,7 +357,7 @@ class VaultClient:
         # In Kubernetes, the advertised address is the IP address of a pod, which is only valid inside the cluster.
         for url in self._transport.route.list_nodes():
             with suppress(VaultUnreachableError):
-                other = VaultClient(replace(self.connection, url=url, retries=0)).request("GET", "sys/leader")
+                other = VaultClient(replace(self.connection, url=url).for_polling()).request("GET", "sys/leader")
                 if other.get("is_self") and other.get("leader_address") == leader.get("leader_address"):
                     # The token must not leave TLS.
                     return check_leader_address(self.connection.url, url)

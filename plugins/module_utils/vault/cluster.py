@@ -8,6 +8,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, Optional
 
@@ -22,7 +23,7 @@ from ..base.errors import (
 )
 from .client import VaultClient
 from .failures import check_raft
-from .health import CANNOT_DECRYPT, PERMANENT_NON_VOTERS, Autopilot, NodeHealth, read_autopilot, read_health, read_peers
+from .health import CANNOT_DECRYPT, PERMANENT_NON_VOTERS, Autopilot, NodeHealth, read_health, read_peers
 
 GOALS = ("reachable", "unsealed", "serving", "redundant")
 """States to wait for, from the weakest to the strongest. The vault_cluster_info module documents them."""
@@ -32,6 +33,9 @@ ELECTION_SECONDS = 10
 
 KEY_RELOAD_TIMEOUT = 15.0
 """Seconds that a node has to load the restored keys. After that time, the node counts as having missed the keys."""
+
+_QUIET_SECONDS = 15.0
+"""Seconds between two queries of all nodes, while some of them start."""
 
 
 @dataclass(frozen=True)
@@ -119,7 +123,7 @@ def read_cluster(clients: Sequence[VaultClient], goal: Optional[str] = None) -> 
             peers = read_peers(active)
         except VaultError:
             peers = None
-        state = replace(state, peers=peers, autopilot=read_autopilot(active))
+        state = replace(state, peers=peers, autopilot=nodes[clients.index(active)].autopilot)
     if goal is None:
         return state
     return replace(state, waiting_for=unmet_conditions(state, goal))
@@ -246,13 +250,15 @@ def wait_for(
     """
     start_time = monotonic()
     while True:
+        # A rate limit can delay a query, whose first answers are then outdated.
+        had_time_for_keys = monotonic() - start_time >= KEY_RELOAD_TIMEOUT
         state = read_cluster(clients, goal).check_config()
         if not state.waiting_for:
             return state
         for node in state.nodes if goal == "redundant" and state.autopilot is None else ():
             check_raft("check the fault tolerance", node.url, node.storage_type)
         elapsed, stale = monotonic() - start_time, _has_stale_node(state)
-        if elapsed >= timeout or (elapsed >= KEY_RELOAD_TIMEOUT and stale):
+        if elapsed >= timeout or (had_time_for_keys and stale):
             advice = "Read the logs of these nodes, fix the cause, and run this again."
             if _report_stale_keys(state):
                 advice = "Waiting does not help."
@@ -273,6 +279,25 @@ def wait_for(
             error.fields = {"missed_keys": stale or any(node.http_status == CANNOT_DECRYPT for node in state.nodes)}
             raise error.with_code(error.cause or Code.NOT_SERVING)
         sleep(interval)
+        # The other nodes are left alone meanwhile, because a joining node may need the leader's rate limit quota.
+        starting = [client for client, node in zip(clients, state.nodes) if _is_starting(node, goal)]
+        next_query = start_time + min(timeout, elapsed + _QUIET_SECONDS)
+        while len(starting) < len(clients) and monotonic() < next_query and _are_starting(starting, goal):
+            sleep(interval)
+
+
+def _is_starting(node: NodeHealth, goal: str) -> bool:
+    """Return whether this node alone shows that the goal is not reached, because it is down, empty or sealed."""
+    if not node.reachable:
+        return node.http_status != CANNOT_DECRYPT
+    return goal != "reachable" and bool(node.sealed or not node.initialized)
+
+
+def _are_starting(clients: Sequence[VaultClient], goal: str) -> bool:
+    # The next query reports this error with the state of every node.
+    with suppress(VaultConfigError):
+        return bool(clients) and all(_is_starting(read_health(client, use_token=False), goal) for client in clients)
+    return False
 
 
 def wait_for_peers(

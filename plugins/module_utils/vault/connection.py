@@ -9,7 +9,7 @@ import os
 import stat
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
@@ -59,6 +59,7 @@ class Connection:
         resolve: ``HOST:PORT`` to connect to, by the ``HOST:PORT`` of a URL.
         kubernetes: ``namespace``, ``statefulset``, ``kubeconfig`` and ``context`` of the pods to connect to.
         connect: function that takes a timeout and returns a connected socket, for a node in a network namespace.
+        waits_for_quota: repeat a rate-limited request even without `retries`.
     """
 
     url: str
@@ -74,6 +75,7 @@ class Connection:
     resolve: Optional[Mapping[str, str]] = None
     kubernetes: Optional[Mapping[str, Any]] = None
     connect: Optional[Callable[[float], Any]] = None
+    waits_for_quota: bool = False
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "url", normalize_address(self.url))
@@ -127,6 +129,13 @@ class Connection:
         public, private = options.get("cert_auth_public_key"), options.get("cert_auth_private_key")
         pair = (public, private) if public and private else None
         return cls(url=url or options.get("url") or "", client_cert=pair, **overrides)
+
+    def for_polling(self, **timeouts: Any) -> Connection:
+        """Return a connection that reports a failed node immediately, but waits for a rate limit.
+
+        A rate-limited node is not down. If a loop started again instead, its first requests would use up each quota.
+        """
+        return replace(self, retries=0, waits_for_quota=True, **timeouts)
 
     @property
     def verify(self) -> Union[bool, str]:

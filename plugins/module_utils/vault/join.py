@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -17,6 +17,7 @@ from ..base.files import read_regular
 from ..base.text_files import decode_certificates
 from ..base.untrusted import MAX_BYTES
 from .client import VaultClient
+from .failures import MAX_WAIT
 from .operator import is_initialized, unseal, wait_initialized
 
 RETRY_JOIN_SECONDS = 15.0
@@ -90,6 +91,17 @@ def join_and_unseal(
         if HAS_RAFT_STATE in str(error):
             raise HalfJoinedError([client.connection.url]) from error
         raise
+
+
+def choose_join_pause(quotas: Sequence[Mapping[str, Any]], followers: int) -> float:
+    """Return the seconds to wait before each follower gets its key shares. `quotas` are those of a manifest.
+
+    A join takes two requests to the leader, and the last key share hangs while a rate limit rejects them.
+    Nodes share a quota if the leader sees one address for them, as it does behind a load balancer.
+    """
+    tight = [quota for quota in quotas if quota["path"] in ("", "sys/") and quota["rate"] <= 2 * followers]
+    pauses: list[float] = [quota["interval"] + quota["block_interval"] for quota in tight]
+    return min(max(pauses, default=0), MAX_WAIT)
 
 
 def _is_empty(node: VaultClient) -> bool:

@@ -12,9 +12,11 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError, VaultRateLimitError
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.join import choose_join_pause
 from botocore.awsrequest import AWSResponse
-from unit.vault.fake import URL, FakeVault, errors
+from unit.vault.fake import OTHER, URL, Answer, FakeVault, errors, node
 from urllib3 import HTTPResponse
 
 QUOTA = errors('request path "login": rate limit quota exceeded')
@@ -53,6 +55,41 @@ def test_rejected_upload_is_sent_again_from_its_start(vault: FakeVault) -> None:
     vault.on("POST", "restore", QUOTA, 429).on("POST", "restore", status=204)
     vault.client(retries=2).upload("restore", io.BytesIO(b"snapshot"), 1)
     assert [request.body for request in vault.seen] == [b"snapshot"] * 2
+
+
+def test_polling_waits_for_a_quota_that_is_smaller_than_one_query(vault, clock, monkeypatch):
+    node(vault, URL, 200)
+    answer, intervals = vault.answer, []
+
+    def allow_two_in_five_seconds(request):
+        intervals.append(clock.now // 5)
+        return answer(request) if intervals.count(intervals[-1]) <= 2 else Answer(429, QUOTA)
+
+    monkeypatch.setattr(vault, "answer", allow_two_in_five_seconds)
+    poller = VaultClient(Connection(URL).for_polling(), sleep=clock.sleep)
+    assert wait_for([poller], "serving", 60, 0.1, clock.sleep, clock.monotonic).leader_address == URL
+
+
+def test_polling_leaves_the_quota_of_the_leader_to_a_joining_node(vault, clock):
+    node(vault, URL, 200)
+    node(vault, OTHER, 501)
+
+    def join_after_ten_seconds(seconds):
+        clock.sleep(seconds)
+        if sum(clock.slept) == 10:
+            node(vault, OTHER, 429)
+
+    wait_for([vault.client(URL), vault.client(OTHER)], "serving", 60, 0.5, join_after_ten_seconds, clock.monotonic)
+    assert [request.node for request in vault.sent("GET", "sys/leader")].count(URL) == 2
+    assert sum(clock.slept) == 10
+
+
+@pytest.mark.parametrize(
+    ("quota", "seconds"),
+    [({}, 5), ({"block_interval": 10}, 15), ({"interval": 3600}, 90), ({"rate": 100}, 0), ({"path": "secret/"}, 0)],
+)
+def test_followers_take_turns_only_if_their_joins_can_use_up_a_quota(quota, seconds):
+    assert choose_join_pause([{"path": "", "rate": 2, "interval": 5, "block_interval": 0, **quota}], 2) == seconds
 
 
 def test_s3_request_waits_as_requested(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -5,12 +5,15 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from itertools import count
 
 from ...base.errors import RecoveryError, VaultUnreachableError
+from ...snapshot.manifest import known_dependencies
 from ...vault.cluster import wait_for
-from ...vault.join import join_and_unseal, join_empty_nodes
+from ...vault.join import choose_join_pause, join_and_unseal, join_empty_nodes
 from ..engine.context import Context
 
 OnHang = Callable[[str, VaultUnreachableError], None]
@@ -39,8 +42,11 @@ def join_nodes(context: Context, urls: Sequence[str], on_hang: OnHang = lambda _
 
 def _unseal_cluster(context: Context, urls: Sequence[str], on_hang: OnHang) -> None:
     leader, *followers = urls
+    manifest = context.state.get("chosen", {}).get("manifest") or {}
+    pause = choose_join_pause(known_dependencies(manifest)["quotas"], len(followers))
 
-    def unseal_follower(url: str) -> None:
+    def unseal_follower(turn: int, url: str) -> None:
+        time.sleep(turn * pause)
         try:
             _unseal_node(context, url, leader)
         except VaultUnreachableError as error:
@@ -49,8 +55,11 @@ def _unseal_cluster(context: Context, urls: Sequence[str], on_hang: OnHang) -> N
 
     # The first node tests the key shares, because a wrong one makes a standby hang until it is restarted.
     _unseal_node(context, leader, None)
+    if pause:
+        # A node that has not joined after this gets another attempt in its turn, which reports the problem.
+        join_empty_nodes(context.client(leader), context.pollers(followers), context.settings.wait_timeout)
     with ThreadPoolExecutor(16) as pool:
-        list(pool.map(unseal_follower, followers))
+        list(pool.map(unseal_follower, count(1), followers))
 
 
 def unseal_members(context: Context, urls: Iterable[str]) -> None:

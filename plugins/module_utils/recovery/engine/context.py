@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from functools import cached_property
 from pathlib import Path
@@ -149,14 +149,14 @@ class Context:
 
     def pollers(self, urls: Sequence[str], token: str | None = None) -> list[VaultClient]:
         """Return clients for a loop that waits for the nodes, and therefore needs no retries."""
-        return [VaultClient(replace(self.connection(url), retries=0), token) for url in urls]
+        return [VaultClient(self.connection(url).for_polling(), token) for url in urls]
 
     def observe(self) -> dict[str, Node]:
         """Ask each node that is an inventory host whether it is up and empty."""
 
         def read(url: str) -> Node:
             try:
-                client = VaultClient(replace(self.connection(url), retries=0, connect_timeout=2.0, timeout=5.0))
+                client = VaultClient(self.connection(url).for_polling(connect_timeout=2.0, timeout=5.0))
                 status, health = client.status("sys/health")
             except VaultConfigError:
                 # The node responds, for example with an untrusted certificate. The plan reports that.

@@ -146,7 +146,7 @@ def _choose(settings: Settings, host: Host, report: Report, urls: Sequence[str])
 def _try_address(settings: Settings, url: str) -> str:
     """Return why no node responds at this address, or "". The request has no token."""
     try:
-        connection = replace(make_connection(settings, url, ""), retries=0)
+        connection = make_connection(settings, url, "").for_polling()
         node = read_health(VaultClient(connection), use_token=False)
     except VaultConfigError as error:
         return str(error)

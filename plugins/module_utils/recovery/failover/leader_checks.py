@@ -85,11 +85,11 @@ def check_health(context: Context, client: VaultClient, followers: list[str]) ->
 
 def check_replication(context: Context, followers: list[str]) -> None:
     """Fail unless the followers reach the leader's index. Autopilot is content with their heartbeats."""
-    pollers = context.pollers([get_leader_url(context), *get_urls(context, followers)])
-    wanted = read_health(pollers[0]).raft_applied_index or 0
+    leader, *pollers = context.pollers([get_leader_url(context), *get_urls(context, followers)])
+    wanted = read_health(leader).raft_applied_index or 0
     deadline = time.monotonic() + min(_REPLICATION_SECONDS, context.settings.wait_timeout)
     while True:
-        nodes = read_cluster(pollers).nodes[1:]
+        nodes = read_cluster(pollers).nodes if pollers else []
         behind = [host for host, node in zip(followers, nodes) if (node.raft_committed_index or 0) < wanted]
         if not behind:
             return

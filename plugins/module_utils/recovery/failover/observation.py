@@ -8,7 +8,6 @@ from __future__ import annotations
 import time
 from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
 from functools import partial
 
 from ...vault.client import VaultClient
@@ -55,6 +54,6 @@ def _read_member(context: Context, host: Host) -> Member:
     error = report.get("error") or ""
     # Every second without an answer from a lost host is a second of the outage.
     is_lost = bool(error) and host.name in context.settings.failover_lost
-    connection = replace(context.connection(host.url), retries=0, connect_timeout=0.5 if is_lost else 3.0, timeout=5.0)
+    connection = context.connection(host.url).for_polling(connect_timeout=0.5 if is_lost else 3.0, timeout=5.0)
     health = read_health(VaultClient(connection))
     return Member(host.name, host.site, health, {} if error else report, error)

@@ -57,7 +57,10 @@ def _describe_data(context: Context, answer: dict[str, Any]) -> dict[str, Any]:
 def _make_plan(context: Context, retries: int) -> Plan:
     settings = context.settings
     reports = context.journal.get(QuorumRun).raft_data
-    connections = [replace(context.connection(report["url"]), timeout=10.0, retries=retries) for report in reports]
+    connections = [
+        replace(context.connection(report["url"]), timeout=10.0, retries=retries, waits_for_quota=True)
+        for report in reports
+    ]
     return check_quorum(
         [VaultClient(connection) for connection in connections],
         reports,
