@@ -9,7 +9,7 @@
 #
 # vault_store  Store for the snapshots: a URL, a dictionary, or a directory on the nodes. Default: the store of the last run.
 # vault_rpo  Age of the newest snapshot that you accept. Default: 30m.
-# vault_protect_prove_again  With a Shamir seal, restore a new snapshot although an earlier one is proven. Default: false.
+# vault_protect_prove_again  Restore a new snapshot although an earlier one is proven. Default: false.
 # vault_protect_test_on_nodes  With auto-unseal, restore a snapshot every night in a sandbox on a standby node. Default: true.
 # vault_kit_store_credentials  Key with which the kit reads the store, or `ask`. Default: that of the last run, or the agent's key.
 # vault_kit_directory  Directory on the controller for the recovery kit. Default: vault-kit.

@@ -156,6 +156,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         provers = proof.choose_provers(obstacles)
         if self._host in provers and (proof.is_needed or self._get_result(Registered.INSTALL)["has_changed_test"]):
             runs["proves"] = True
+            runs["is_forced"] = proof.is_forced
         if self._host in provers[:1] and proof.escrow:
             runs["escrow"] = proof.escrow
             runs["limits"] = restore_test_settings.describe_units(restore_test, "").limits

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import fields, replace
 from pathlib import Path
 from typing import Any
@@ -15,9 +15,9 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_values, mask_values
@@ -26,7 +26,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import find_failure, prove
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
+    Settings,
+    needs_age_key,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import find_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
@@ -37,9 +40,11 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import
 )
 
 SPEC: dict[str, dict[str, Any]] = {"servers": {"type": "dict", "default": {}}}
+_RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")
+"""The options of a recovery that decide which snapshot it restores, and how it verifies the result."""
 _VARIABLES = (
-    *("vault_store", "vault_recovery_store", "vault_escrow_stores", "vault_recovery_auth", "vault_recovery_canaries"),
-    *("vault_recovery_age_identity", "vault_secrets_node", "vault_key_shares", "vault_binary"),
+    *(f"vault_recovery_{name}" for name in _RECOVERY),
+    *("vault_store", "vault_escrow_stores", "vault_secrets_node", "vault_key_shares", "vault_binary"),
     *("vault_proof_token", "vault_proof_directory"),
 )
 _COLORS = {"passed": "green", "aborted": "yellow", "failed": "red"}
@@ -65,7 +70,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 request.key_shares,
                 request.token,
                 request.node.seal_credentials,
-                list_login_secrets(request.login),
+                list_login_secrets(request.recovery.login),
             ]
             Display().display("Restoring the newest snapshot on isolated nodes.")
             record = prove(request, os.environ, stores_result=not self._task.check_mode)
@@ -87,25 +92,16 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
 
 def _build_request(variables: Mapping[str, Any], servers: Mapping[str, Mapping[str, Any]]) -> Request:
-    name = "vault_recovery_store" if variables.get("vault_recovery_store") else "vault_store"
-    stores = read_stores(variables.get(name, []), name, controller=True)
-    if not stores:
-        raise ConfigError("Cannot prove a snapshot: run this in a recovery kit, or set vault_store.")
-    escrow_stores = read_stores(variables.get("vault_escrow_stores", []), "vault_escrow_stores", controller=True)
-    _add_age_key([*stores, *escrow_stores], variables.get("vault_recovery_age_identity"))
+    recovery = _read_recovery(variables)
     node = _read_node(variables.get("vault_secrets_node", {}))
     _require_program(node)
     shares = find_key_shares(variables["vault_key_shares"]) if "vault_key_shares" in variables else _ask_key_shares()
     program, token = str(variables.get("vault_binary", "")), variables.get("vault_proof_token", "")
     if program and not shares and not token:
         token = ask("Without key shares, the comparison needs an administrator's token from before the snapshot", True)
-    canaries = variables.get("vault_recovery_canaries", [])
     return Request(
-        stores=[*map(open_store, stores)],
-        escrow_stores=[*map(open_store, (*map(locate_escrow, stores), *escrow_stores))],
+        recovery=recovery,
         node=node,
-        login=variables.get("vault_recovery_auth", {}),
-        canaries=[canaries] if isinstance(canaries, str) else canaries,
         key_shares=shares,
         new_program=controller_path(program) if "/" in program else program,
         token=(token or "").strip(),
@@ -127,11 +123,16 @@ def _require_program(node: NodeOptions) -> None:
     )
 
 
-def _add_age_key(stores: Sequence[dict[str, Any]], given: str | None) -> None:
-    if locked := [store for store in stores if store.get("age_recipients") and not store.get("age_identity")]:
-        identity = given or ask("Private age key of the store", True)
-        for store in locked:
-            store["age_identity"] = identity
+def _read_recovery(variables: Mapping[str, Any]) -> Settings:
+    options = {name: variables.get(f"vault_recovery_{name}") for name in _RECOVERY}
+    options["store"] = options["store"] or read_stores(variables.get("vault_store", []), "vault_store", controller=True)
+    if not options["store"]:
+        raise ConfigError("Cannot prove a snapshot: run this in a recovery kit, or set vault_store.")
+    escrow_stores = read_stores(variables.get("vault_escrow_stores", []), "vault_escrow_stores", controller=True)
+    settings = replace(read_settings(options, {"groups": {}}), escrow_stores=escrow_stores)
+    if any(map(needs_age_key, settings.list_escrow_stores(settings.stores))):
+        return replace(settings, typed_age_identity=ask("Private age key of the store", True))
+    return settings
 
 
 def _read_node(options: Mapping[str, Any]) -> NodeOptions:

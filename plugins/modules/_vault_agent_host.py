@@ -104,7 +104,8 @@ def main() -> None:
         if runs.get("inspects_standby"):
             result["host"] = {"directories": {STAGE_DIRECTORY: read_history(open_store(STAGE_DIRECTORY))}}
         if runs.get("proves"):
-            result["proof"] = first_runs.prove(run, runs["host"])._asdict()
+            prove = first_runs.prove_again if runs.get("is_forced") else first_runs.prove
+            result["proof"] = prove(run, runs["host"])._asdict()
         if "escrow" in runs:
             made = first_runs.make_escrow(lambda command, data: run(command, {}, data), runs["escrow"], runs["limits"])
             result["escrow"] = made._asdict()

@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_obj
 from lab.binaries import OPENBAO, OPENBAO_2_7, binary
 from lab.disasters import start_worlds
 from lab.playbook import Playbook
+from lab.processes import wait_for
 from lab.proof import VALUE, furnished_world, run_proof
 from lab.restored import node_options
 
@@ -63,6 +64,54 @@ def test_each_disaster_is_proven_until_the_keys_change(worlds, tmp_path):
     world.rekeyed()
     world.backed_up()
     assert not world.assess()["no_login"]["proven_at"]
+
+
+@pytest.mark.both_products
+def test_a_rotated_seal_key_needs_a_later_restore_and_a_failed_proof_counts(worlds, tmp_path):
+    world = worlds("transit").reset(tmp_path)
+    transit = world.transit.client()
+
+    def observe():
+        rows = world.assess()
+        return rows["cluster_lost"]["verdict"], "seal_key_rotated" in rows
+
+    world.protected()
+    assert observe() == ("survives", False)
+    transit.write("transit/keys/seal/rotate")
+    assert observe() == ("unknown", True)
+    world.backed_up()
+    assert prove(world, key_shares=())[1]["restore"]["result"] == "proven"
+    assert observe() == ("survives", True)
+
+    transit.write("transit/keys/seal/config", min_decryption_version=2)
+    assert prove(world, key_shares=())[1]["restore"]["result"] == "failed"
+    assert (observe(), world.assess()["cluster_lost"]["proven_at"]) == (("unknown", True), None)
+
+    # This is the finding's fix.
+    transit.write("transit/keys/seal/config", min_decryption_version=1)
+    world.cluster.client().sys.step_down()
+    wait_for("the root key has the new seal key", lambda: "seal_key_rotated" not in world.assess())
+    world.backed_up()
+    assert observe() == ("survives", False)
+
+
+@pytest.mark.openbao
+def test_a_canary_in_a_namespace_is_proven_and_recovered(worlds, tmp_path):
+    world = worlds("one").reset(tmp_path)
+    world.protected()
+    root = world.cluster.client()
+    root.write("sys/namespaces/team")
+    root.write("team/sys/mounts/own", type="kv")
+    root.write("team/own/canary", value=VALUE)
+    root.write("team/sys/auth/userpass", type="userpass")
+    root.write("team/sys/policies/acl/reader", policy='path "own/*" { capabilities = ["read"] }')
+    root.write("team/auth/userpass/users/me", password=VALUE, token_policies="reader")
+    world.backed_up()
+    login = {"auth_method": "userpass", "username": "me", "password": VALUE}
+    recovery = {"namespace": "team", "canaries": ["own/canary"]}
+    checks = prove(world, login=login, recovery=recovery, key_shares=())[1]
+    assert (checks["restore"]["result"], checks["login"]["result"]) == ("proven", "proven"), checks
+    assert world.recover(world.store, login, **recovery)
 
 
 @pytest.mark.extra

@@ -11,15 +11,13 @@ from itertools import count
 from unittest import mock
 
 import hvac
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.public_config import make_public
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_config import read_configuration
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import find_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import prove
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import CANARY
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
 
 from .binaries import binary
 from .disasters import World
@@ -89,12 +87,12 @@ def read_configs(cluster):
     return {name: make_public(read_configuration(server), server) for name, server in servers.items()}
 
 
-def run_proof(lab, cluster, store, directory, *, has_kms=True, **request):
+def run_proof(lab, cluster, store, directory, *, has_kms=True, login=None, recovery=None, **request):
     """Return the record, and its checks by ID."""
     options = node_options(lab, cluster, directory / "proof")
+    options["read_only_paths"] = [str(cluster.ca_file)]
     if not has_kms:
         options["seal_credentials"] = {"access_key": "no-access", "secret_key": "no-access"}
-    stores = [open_store(store)], [open_store(locate_escrow(store))]
-    canaries = [CANARY] if request.get("login") else []
-    record = prove(Request(*stores, NodeOptions(**options), canaries=canaries, **request), os.environ)
+    settings = Settings(**{"directory": "", "store": store, "auth": login or {}, **(recovery or {})})
+    record = prove(Request(settings, NodeOptions(**options), **request), os.environ)
     return record, {check["id"]: check for check in record["checks"]}

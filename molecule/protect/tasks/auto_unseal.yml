@@ -53,6 +53,16 @@
       Password of the recovery kit: "{{ lab_kit_password }}"
     reports_change: false
 
+- name: Verify that a node repeats the test on request
+  lab_type:
+    command: "{{ protect }} -e vault_protect_prove_again=true"
+    chdir: "{{ lab_home }}"
+    env: "{{ administrator }}"
+    answers:
+      Password of the recovery kit: "{{ lab_kit_password }}"
+  register: repeated
+  failed_when: repeated.output is not search('was restored on an isolated node on kv-')
+
 - name: Verify that the role's playbook keeps what protect_vault has set
   ansible.builtin.include_tasks: expect_no_change.yml
   vars:

@@ -10,9 +10,11 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ..base.errors import ServiceError
+from ..base.files import write_json
 from ..base.journal import read_last_run
+from ..base.paths import remove_file
 from ..base.untrusted import load_json
-from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND
+from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND, RESTORE_TEST_REQUEST
 from .restore_test import SKIPPED
 from .service import CommandRunner
 
@@ -32,6 +34,15 @@ def stage(run: CommandRunner, service: str) -> None:
     status, _out, error = run(["systemctl", "start", service], {})
     if status:
         raise ServiceError(f"The agent is installed, but {service} has failed: {read_last_run(run, service) or error}")
+
+
+def prove_again(run: CommandRunner, host: str) -> Verdict:
+    """Run the restore test, even if a node has recently passed. Raises FileError."""
+    write_json(RESTORE_TEST_REQUEST, {})
+    try:
+        return prove(run, host)
+    finally:
+        remove_file(RESTORE_TEST_REQUEST)
 
 
 def prove(run: CommandRunner, host: str) -> Verdict:

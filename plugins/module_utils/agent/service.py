@@ -160,6 +160,10 @@ class Service:
         # Stop the timer first, because it would start the service again.
         for name in sorted(loaded_units, reverse=True):
             self._apply_change(f"{name} stopped", self._systemctl, "stop", name)
+        if desired.command == "restore-test" and self._exists(desired.config_file):
+            # An agent of version 1.1 lacks this option. If the store is unreachable, the backup names the remedy.
+            retire = [desired.path, desired.command, "--retire", "--config", desired.config_file]
+            self._apply_change("", self._run, retire, {})
         credentials = [
             self.desired.credential_path(name) for name in find_unused_credentials(self.host, desired, set())
         ]

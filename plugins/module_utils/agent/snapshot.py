@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import signal
 import sys
+import time
 from collections.abc import Mapping
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, TextIO
@@ -79,6 +80,7 @@ class Snapshot:
         if options.store:
             raise ConfigError("--store is only for list, verify, fetch and diff. A backup uses the configured stores.")
         from ..backup import job  # noqa: PLC0415
+        from ..backup.restore_schedule import check_schedule  # noqa: PLC0415
         from ..backup.settings import Settings  # noqa: PLC0415
         from ..notify import heartbeat  # noqa: PLC0415
         from ..vault.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
@@ -114,8 +116,14 @@ class Snapshot:
             if warning := heartbeat.ping(heartbeat_options, success=False):
                 sys.stderr.write(f"Warning: {warning}\n")
             raise
+        is_healthy = report.ok
+        if heartbeat_options and report.ok and report.snapshot:
+            stores = [destination.store for destination in Settings.from_config(config, environ).destinations]
+            if problem := check_schedule(stores, report.snapshot, time.time()):
+                report.warnings.append(f"The heartbeat reports a failure. {problem}")
+                is_healthy = False
         # A standby skips the run. Its ping would hide a leader that takes no snapshot.
-        if report.result != "skipped" and (warning := heartbeat.ping(heartbeat_options, success=report.ok)):
+        if report.result != "skipped" and (warning := heartbeat.ping(heartbeat_options, success=is_healthy)):
             report.warnings.append(warning)
         result = with_earlier_keys(report.to_dict(), RESULTS["vault_snapshot_backup"])
         out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else format_report(result))

@@ -40,7 +40,9 @@ from ..vault.login_refusals import find_token_refusal
 from ..vault.products import has_namespaces
 from ..vault.survey import Survey
 from .facts import Certificate, Cluster, Login, Mount, Unknown, Voters
+from .places import PORTABLE_SEALS
 from .raft import AUTOPILOT, read_voters
+from .stores import MAX_DOWNLOAD
 
 RECOVERY_ROLE = own_objects.get_role_path(own_objects.RECOVERY)
 _FIRST_BYTE_SECONDS = 120.0
@@ -152,7 +154,10 @@ def _read_with_login(
         one.path != f"auth/{own_objects.AUTH_MOUNT}/" for one in mounts
     )
     if needs_keys and cluster.storage in ("", "raft"):
-        cluster = replace(cluster, keys=read(lambda _survey: read_present_keys(client), f"read on {SNAPSHOT_API}"))
+        # Only the key of a KMS can be rotated while the server runs.
+        whole_up_to = 0 if cluster.seal in PORTABLE_SEALS else MAX_DOWNLOAD
+        keys = read(lambda _survey: read_present_keys(client, whole_up_to), f"read on {SNAPSHOT_API}")
+        cluster = replace(cluster, keys=keys)
     read_pki = partial(read_deadlines, now=time.time(), has_namespaces=has_namespaces(cluster.product, cluster.version))
     return replace(
         cluster,
@@ -164,11 +169,11 @@ def _read_with_login(
     )
 
 
-def read_present_keys(client: VaultClient) -> Passport:
+def read_present_keys(client: VaultClient, whole_up_to: int = 0) -> Passport:
     """Only a snapshot shows the ID of the seal key, and a rekey that keeps the number of shares."""
     leader = VaultClient(replace(client.connection, namespace=None), client.token).for_leader()
     with leader.download(SNAPSHOT_API, _FIRST_BYTE_SECONDS) as chunks:
-        return SnapshotReader().read_keys(chunks)
+        return SnapshotReader().read_keys(chunks, whole_up_to)
 
 
 def _read_mounts(survey: Survey) -> list[Mount]:

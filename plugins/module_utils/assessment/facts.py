@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from ..backup.last_proof import LastProof
+from ..backup.proven import Trial
 from ..pki.vault_deadlines import Deadlines
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import Passport
@@ -159,7 +159,7 @@ class Snapshot:
         manifest: empty if the snapshot has none.
         was_read: whether the assessment verified the content.
         doubt: the reason why the content is not known to be restorable.
-        proven_at: time at which a snapshot with these keys was last restored, or 0.
+        made_at: time at which an escrow snapshot was written, and was restored without the KMS. Otherwise 0.
         newer: name of a newer snapshot that the recovery passes over because it has no manifest.
         tampering: see `FetchResult`.
         opened: for an escrow snapshot, the name and the time of the newest snapshot that it is known to open.
@@ -171,7 +171,7 @@ class Snapshot:
     manifest: Manifest
     was_read: bool = False
     doubt: Unknown | None = None
-    proven_at: float = 0
+    made_at: float = 0
     newer: str = ""
     tampering: str = ""
     opened: tuple[str, float] | None = None
@@ -225,7 +225,7 @@ class Backups:
         options: the options of the store that a command line may show.
         rejected: the reasons why newer snapshots do not count.
         shares_account: whether the bucket is in the AWS account of the seal key.
-        last_proof: the result of prove_vault.
+        trials: the evidence of restore tests and of prove_vault.
     """
 
     label: str
@@ -235,4 +235,4 @@ class Backups:
     lock: Lock | Unknown = field(default_factory=Lock)
     region: str = ""
     shares_account: bool = False
-    last_proof: LastProof | None = None
+    trials: Sequence[Trial] = ()

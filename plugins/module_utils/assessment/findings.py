@@ -14,6 +14,7 @@ from .estate import FAILS, SURVIVES, Estate, Finding
 from .facts import Certificate, Elector, Snapshot, Unknown
 from .pki import check_pki
 from .places import KEY_ARN
+from .proof import find_rotation
 from .standby import judge_standby
 
 EXPIRY_WARNING = 30 * 86400
@@ -22,7 +23,7 @@ EXPIRY_WARNING = 30 * 86400
 
 def list_findings(estate: Estate) -> list[Finding]:
     """Return each finding once."""
-    checks = (_check_cluster, _check_version, check_pki, _check_stores, _check_places)
+    checks = (_check_cluster, _check_version, _check_seal_key, check_pki, _check_stores, _check_places)
     return list(dict.fromkeys(finding for check in checks for finding in check(estate)))
 
 
@@ -56,6 +57,13 @@ def _check_version(estate: Estate) -> Iterator[Finding]:
             f"{product} {version} has {RESTORE_ADVISORIES[product]}. {condition} forged snapshot can run code on the "
             f"node that restores it. Upgrade to {release} or later.",
         )
+
+
+def _check_seal_key(estate: Estate) -> Iterator[Finding]:
+    if rotation := find_rotation(estate):
+        advice = "First make sure that the previous key decrypts. A new leader then encrypts the root key again."
+        fix = estate.fixes.cli(f"operator step-down -address={estate.fixes.address}")
+        yield Finding("seal_key_rotated", f"{rotation} {advice}", fix)
 
 
 def _check_sites(estate: Estate) -> Iterator[Finding]:

@@ -127,6 +127,10 @@ class Fixes:
         variables |= {"vault_rpo": format_span(self.rpo)} if self.rpo else {}
         return _playbooks("protect_vault", inventory=self.inventory or ["inventory"], **variables)
 
+    def prove_again(self) -> str:
+        """Return the playbook that takes a snapshot and restores it, whatever was proven before."""
+        return f"{self.protect()} -e vault_protect_prove_again=true"
+
     def protect_elsewhere(self, **options: Any) -> str:
         """Return `protect` for a bucket that the user has to name."""
         return self.protect({**self._new_store, **options})

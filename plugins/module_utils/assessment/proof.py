@@ -1,51 +1,88 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Add the result of prove_vault to the verdicts. It counts as long as the cluster has the same keys."""
+"""Add the evidence of restores to the verdicts. backup/proven.py decides what it proves."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
-from ..backup.last_proof import LastProof, identify_keys
-from ..base.times import parse_time
-from ..offline.proof.checks import ESCROW, FAILED, LOGIN, PROVEN, RESTORE, SECRET, SHARES, TITLES
+from ..backup.evidence import summarize
+from ..backup.proven import ESCROW, LOGIN, SECRET, SHARES, Trial, judge, make_trial
+from ..base.times import format_utc
+from ..snapshot.manifest import Manifest
+from ..snapshot.passport import describe_rotation, get_passport
 from .estate import SURVIVES, UNKNOWN, Estate, Verdict
-from .facts import Unknown
+from .facts import Snapshot, Unknown
 
-_CHECKS = {
-    "site_lost": (RESTORE, LOGIN),
-    "cluster_lost": (RESTORE, LOGIN),
-    "secret_deleted": (SECRET,),
-    "no_login": (LOGIN,),
-}
-"""The checks that take the way out of each disaster."""
+_CHECKS = {"site_lost": LOGIN, "cluster_lost": LOGIN, "secret_deleted": SECRET, "no_login": LOGIN}
+"""The check of prove_vault that each way out needs besides the restore."""
+
+
+def add_restores(estate: Estate, snapshot: Snapshot, verdict: Verdict) -> Verdict:
+    """Return the verdict for a usable snapshot with the time of its proof, or as unknown."""
+    if snapshot.is_escrow:
+        return replace(verdict, proven_at=snapshot.made_at)
+    passport = {**snapshot.passport, "newer_key_id": get_passport(_summarize_today(estate))["newer_key_id"]}
+    subject = summarize({**snapshot.manifest, "taken_at": format_utc(snapshot.taken_at), "passport": passport})
+    standing = judge(_list_trials(estate), subject, estate.now)
+    if failure := standing.describe_failure():
+        return _doubt(verdict, failure, estate.fixes.protect())
+    if standing.proof:
+        return replace(verdict, proven_at=standing.proven_at)
+    return _doubt_rotated_key(estate, verdict)
 
 
 def add_proof(estate: Estate, disaster: str, verdict: Verdict) -> Verdict:
-    """Return the verdict with the time of the proof, or as unknown if its proof has failed."""
-    proof, names = _find_proof(estate), _list_checks(estate, disaster)
-    if proof is None or not names or verdict.verdict != SURVIVES:
+    """Return the verdict with the time of the check that takes its way out, or as unknown if that has failed."""
+    if verdict.verdict != SURVIVES or isinstance(estate.cluster.keys, Unknown):
         return verdict
-    if failed := [TITLES[name] for name in names if proof["checks"].get(name) == FAILED]:
-        why = f'{verdict.why} But at {proof["proven_at"]}, the check "{failed[0]}" of prove_vault has failed.'
-        return replace(verdict, verdict=UNKNOWN, why=why, fix="ansible-playbook prove-vault.yml", proven_at=0)
-    if all(proof["checks"].get(name) == PROVEN for name in names):
-        return replace(verdict, proven_at=max(verdict.proven_at, parse_time(proof["proven_at"])))
+    today, trials = _summarize_today(estate), _list_trials(estate)
+    if disaster == "site_lost" and estate.standby is not None:
+        # A failover restarts the nodes, which must unseal.
+        return verdict if judge(trials, today, estate.now).proof else _doubt_rotated_key(estate, verdict)
+    check = _CHECKS.get(disaster)
+    if disaster == "seal_key_lost":
+        check = SHARES if estate.cluster.seal == "shamir" else ESCROW
+        trials.append(make_trial("the making of the escrow snapshot", verdict.proven_at, today, passed=[ESCROW]))
+    if check is None:
+        return verdict
+    standing = judge(trials, today, estate.now, check)
+    if failure := standing.describe_failure():
+        return _doubt(verdict, failure, "ansible-playbook prove-vault.yml")
+    if disaster in ("site_lost", "cluster_lost"):
+        # The login may have been tried on a node without the seal, so only the restore dates these.
+        return verdict
+    return replace(verdict, proven_at=max(verdict.proven_at, standing.proven_at))
+
+
+def find_rotation(estate: Estate) -> str:
+    """Return the warning about a rotated seal key, or ""."""
+    return describe_rotation(get_passport(_summarize_today(estate)))
+
+
+def _doubt_rotated_key(estate: Estate, verdict: Verdict) -> Verdict:
+    if rotation := find_rotation(estate):
+        return _doubt(verdict, f"{rotation} No restore has passed since the rotation.", estate.fixes.prove_again())
     return verdict
 
 
-def _list_checks(estate: Estate, disaster: str) -> tuple[str, ...]:
-    if disaster == "seal_key_lost":
-        return (SHARES,) if estate.cluster.seal == "shamir" else (ESCROW,)
-    is_failover = disaster == "site_lost" and estate.standby is not None
-    return () if is_failover else _CHECKS.get(disaster, ())
+def _doubt(verdict: Verdict, reason: str, fix: str) -> Verdict:
+    return Verdict(UNKNOWN, UNKNOWN, f"{verdict.why} {reason}", fix, needs=verdict.needs)
 
 
-def _find_proof(estate: Estate) -> LastProof | None:
-    today = estate.cluster.keys
-    if isinstance(today, Unknown):
-        return None
-    proofs = [store.last_proof for store in estate.stores if store.last_proof]
-    valid = [proof for proof in proofs if proof["keys"] == identify_keys(today)]
-    return max(valid, key=lambda proof: parse_time(proof["proven_at"]), default=None)
+def _list_trials(estate: Estate) -> list[Trial]:
+    return [trial for store in estate.stores for trial in store.trials]
+
+
+def _summarize_today(estate: Estate) -> Manifest:
+    """Return the summary that a new snapshot would have."""
+    cluster = estate.cluster
+    newest = estate.snapshots[0].passport if estate.snapshots else get_passport({})
+    keys = newest if isinstance(cluster.keys, Unknown) else cluster.keys
+    if not keys["newer_key_id"] and keys["key_id"] == newest["key_id"]:
+        # The assessment does not read a large snapshot to its end, but the backup has.
+        keys = {**keys, "newer_key_id": newest["newer_key_id"]}
+    return summarize(
+        {"cluster_id": cluster.id, "cluster_name": cluster.name, "taken_at": format_utc(estate.now), "passport": keys}
+    )

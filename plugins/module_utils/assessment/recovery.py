@@ -14,6 +14,7 @@ from ..vault.health import NodeHealth
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
 from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
 from .places import PORTABLE_SEALS
+from .proof import add_restores
 
 
 def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> Verdict:
@@ -60,7 +61,7 @@ def _judge_snapshot(estate: Estate, store: Backups, snapshot: Snapshot, any_age:
     if doubt := snapshot.doubt or _find_doubt(snapshot, cluster, is_own, checks):
         return replace(estate.unknown(doubt, f"{subject}, which is {format_age(age)} old.", renew), needs=needs)
     why = f"{subject}, which {'is intact' if snapshot.was_read else 'the backup has verified'}."
-    return Verdict(SURVIVES, SOME, why, seconds_at_risk=max(age, 0), needs=needs, proven_at=snapshot.proven_at)
+    return add_restores(estate, snapshot, Verdict(SURVIVES, SOME, why, seconds_at_risk=max(age, 0), needs=needs))
 
 
 def _is_from(snapshot: Snapshot, cluster: Cluster) -> bool | None:

@@ -13,15 +13,13 @@ from datetime import datetime, timezone
 from functools import partial
 from typing import Any, NamedTuple
 
-from ..backup.catalog import MAX_COMPARED, order, sort_newest_first
+from ..backup.catalog import order, sort_newest_first
 from ..backup.clusters import read_keys
-from ..backup.escrows import locate_escrow
-from ..backup.fetch import FetchResult, preview
+from ..backup.escrows import find_best, list_escrows, locate_escrow
+from ..backup.evidence import read_trials
+from ..backup.fetch import LATEST, FetchResult, preview
 from ..backup.inventory import take_inventory
-from ..backup.last_proof import read_last_proof
-from ..backup.restore_tests import PASSED, read_restore_test
 from ..base.errors import CustodesError, FileError, MixedClustersError, RefusedError, S3Error, SnapshotError
-from ..base.times import parse_time
 from ..recovery.engine.settings import Settings
 from ..recovery.restore.choice import choose_in_stores
 from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, predict_by_marks
@@ -62,11 +60,23 @@ def observe_stores(stores: Sequence[Mapping[str, Any] | str], cluster: Cluster, 
         options = {name: value for name, value in parse_store(store).items() if value is not None}
         observed.append(_observe(options, now))
         if cluster.seal != "shamir" and not isinstance(observed[-1].backups.snapshot, Unknown):
-            escrow = _observe(locate_escrow(options), now)
+            folder = locate_escrow(options)
+            escrow = _observe(folder, now, _choose_escrow(folder, cluster, now))
             observed += [escrow] if _may_have_escrow(escrow.backups) else []
     ordinary = [one.found for one in observed if one.found and not one.is_escrow]
     found = [_add_opened(one, ordinary) for one in observed]
     return list({one.label: one for one in found}.values())
+
+
+def _choose_escrow(folder: Mapping[str, Any], cluster: Cluster, now: float) -> str:
+    """Return the name of an older escrow snapshot if it fits today's keys better than the newest one, or LATEST."""
+    if not isinstance(cluster.keys, Unknown):
+        with suppress(FileError):
+            escrows = list_escrows(open_store(folder), datetime.fromtimestamp(now, timezone.utc))
+            best = find_best(escrows, cluster.id, cluster.keys)
+            if best and best[0] is not escrows[0]:
+                return best[0].copy.entry.name
+    return LATEST
 
 
 def _add_opened(observed: _Observed, ordinary: Sequence[FetchResult]) -> Backups:
@@ -95,7 +105,7 @@ def _may_have_escrow(folder: Backups) -> bool:
     return isinstance(snapshot, Snapshot) and snapshot.is_escrow
 
 
-def _observe(options: Mapping[str, Any], now: float) -> _Observed:
+def _observe(options: Mapping[str, Any], now: float, name: str = LATEST) -> _Observed:
     store = open_store(options)
     shown = {name: options[name] for name in _SHOWN_OPTIONS if name in options}
 
@@ -106,7 +116,7 @@ def _observe(options: Mapping[str, Any], now: float) -> _Observed:
         return without(Unknown(f"{store.label} is not a directory on this machine."))
     moment = datetime.fromtimestamp(now, timezone.utc)
     candidates = Settings.snapshot_candidates
-    fetch_from = partial(preview, candidates=candidates, now=moment, max_bytes=MAX_DOWNLOAD)
+    fetch_from = partial(preview, candidates=candidates, now=moment, max_bytes=MAX_DOWNLOAD, name=name)
     try:
         found = choose_in_stores([store], candidates, fetch_from)
     except MixedClustersError as error:
@@ -121,7 +131,7 @@ def _observe(options: Mapping[str, Any], now: float) -> _Observed:
     snapshot = _describe(found)
     if isinstance(snapshot, Unknown):
         return without(snapshot)
-    backups = Backups(store.label, shown, snapshot, rejected, last_proof=read_last_proof(store))
+    backups = Backups(store.label, shown, snapshot, rejected, trials=[] if snapshot.is_escrow else read_trials(store))
     return _Observed(observe_lock(backups, store, options), found)
 
 
@@ -174,7 +184,8 @@ def _describe(found: FetchResult) -> Snapshot | Unknown:
             passport = read_keys(found.copy).passport
         except (FileError, SnapshotError) as error:
             return _describe_failure(error)
-        # The namespaces come after the part that was read.
+        # These come after the part that was read.
+        passport["newer_key_id"] = snapshot.passport["newer_key_id"]
         passport["sealed_namespaces"] = snapshot.passport["sealed_namespaces"]
         snapshot = replace(snapshot, passport=passport)
     if not snapshot.was_read and not manifest:
@@ -182,22 +193,5 @@ def _describe(found: FetchResult) -> Snapshot | Unknown:
         return replace(snapshot, doubt=doubt)
     if snapshot.is_escrow and found.info:
         # An escrow snapshot is restored without the KMS right after it is written, and is stored only then.
-        return replace(snapshot, proven_at=found.info.written_at)
-    return _add_restore_test(snapshot, found)
-
-
-def _add_restore_test(snapshot: Snapshot, found: FetchResult) -> Snapshot:
-    """Add the result of the newest restore test with the same keys, which may be for an older snapshot."""
-    tested = [copy for copy in found.alternatives if copy.entry.has_restore_test]
-    for copy in tested[:MAX_COMPARED]:
-        with suppress(CustodesError):
-            manifest = copy.manifest() or {}
-            result = read_restore_test(copy.store, copy.entry, manifest)
-            has_same_keys = get_passport(manifest)["key_generation"] == snapshot.passport["key_generation"]
-            if not result or not has_same_keys:
-                continue
-            if result["result"] == PASSED:
-                return replace(snapshot, proven_at=parse_time(result["tested_at"]))
-            doubt = Unknown(f"The last restore test, of {copy.entry.name}, did not pass: {result['problem']}")
-            return replace(snapshot, doubt=doubt)
+        return replace(snapshot, made_at=found.info.written_at)
     return snapshot

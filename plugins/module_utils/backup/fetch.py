@@ -215,8 +215,8 @@ def fetch(
     return _choose(stores, name, candidates, now, seal_type, load)
 
 
-def preview(stores: Sequence[Store], candidates: int, now: datetime, max_bytes: int) -> FetchResult:
-    """Return the choice of `fetch` for ``latest``, without writing a file. Raises the errors of `fetch`.
+def preview(stores: Sequence[Store], candidates: int, now: datetime, max_bytes: int, name: str = LATEST) -> FetchResult:
+    """Return the choice of `fetch`, without writing a file. Raises the errors of `fetch`.
 
     A snapshot that is larger than `max_bytes`, or that is encrypted for a key that the store lacks, is not read. Its
     result has no `info`.
@@ -232,7 +232,7 @@ def preview(stores: Sequence[Store], candidates: int, now: datetime, max_bytes: 
             raise _RejectedError("its size differs from its manifest")
         return fetched
 
-    return _choose(stores, LATEST, candidates, now, None, load)
+    return _choose(stores, name, candidates, now, None, load)
 
 
 def _choose(

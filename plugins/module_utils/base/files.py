@@ -120,7 +120,7 @@ def sync_directory(directory: Name) -> None:
         os.fsync(opened.handle)
 
 
-def write_json(dest: Name, value: Mapping[str, Any]) -> None:
+def write_json(dest: Name, value: Mapping[str, Any], *, for_directory_owner: bool = False) -> None:
     """Replace `dest` with this JSON object. Raises FileError, also if `read_json` would reject the content."""
     data = (json.dumps(value, indent=2, sort_keys=True) + "\n").encode()
     try:
@@ -129,6 +129,10 @@ def write_json(dest: Name, value: Mapping[str, Any]) -> None:
         raise FileError(f"Cannot write {dest}: the new content is invalid: {error}. The file is unchanged.") from error
     with new_file(dest) as file:
         file.write(data)
+        if for_directory_owner:
+            # Only root may do this, and not on every file system.
+            with suppress(OSError), open_directory(split(dest)[0]) as directory:
+                os.fchown(file.fileno(), directory.status.st_uid, -1)
 
 
 def append_line(path: Path, line: str) -> None:

@@ -70,6 +70,7 @@ class FirstRuns(TypedDict, total=False):
         standby_service: the unit that keeps a standby site ready.
         inspects_standby: report the staged snapshots.
         proves: run the restore test.
+        is_forced: do that even if a node has recently passed.
         escrow, limits: see `first_runs.make_escrow`.
     """
 
@@ -77,5 +78,6 @@ class FirstRuns(TypedDict, total=False):
     standby_service: str
     inspects_standby: bool
     proves: bool
+    is_forced: bool
     escrow: dict[str, Any]
     limits: list[str]

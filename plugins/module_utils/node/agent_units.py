@@ -15,6 +15,8 @@ AGENT = "/usr/local/bin/custodes"
 SNAPSHOT_USER = "custodes-snapshot"
 RESTORE_TEST = "custodes-restore-test"
 RESTORE_TEST_COMMAND = (AGENT, "restore-test", "--config", "/etc/custodes/restore-test.json")
+RESTORE_TEST_REQUEST = f"/run/{RESTORE_TEST}.requested"
+"""While this file exists, a node runs the test although another one has recently passed."""
 
 _HARDENING = (
     *("CapabilityBoundingSet=", "LockPersonality=yes", "MemoryDenyWriteExecute=yes", "NoNewPrivileges=yes"),

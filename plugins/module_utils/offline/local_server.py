@@ -14,7 +14,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ..backup.history import History
 from ..base.errors import RestoredNodeError
 from ..base.settings import Kind, read
 from ..node.server_config import read_configuration
@@ -25,8 +24,6 @@ from ..vault.connection import Connection
 from ..vault.health import NodeHealth, read_health
 from .node_options import NodeOptions
 
-RECENT_SECONDS = 12 * 3600
-"""The timers of six nodes start within this time."""
 _SPEC: dict[str, tuple[Kind, Any]] = {
     "vault": (dict, ...),
     "service": (str, ""),
@@ -66,14 +63,9 @@ class LocalServer:
         is_leader = health.http_status == 200
         return "this node is the leader" if is_leader and not self.is_only_node else ""
 
-    def is_proven(self, history: History, now: float) -> bool:
-        """Return whether any node has recently proven a snapshot with today's keys and logins."""
-        has_logins = history["proven_at"] >= max(self.logins_since, 1)
-        return has_logins and now - history["tested_at"] < RECENT_SECONDS
-
     def complete(self, options: NodeOptions) -> NodeOptions:
         """Return the options with the server's program, seal and plugins. Raises CustodesError."""
-        process, _unit = find_server_unit(_run, self.service, self.port)
+        process, _unit = find_server_unit(run_program, self.service, self.port)
         config = read_configuration(process)
         seals = read_seals(process, config)
         reported = (self._read_health().seal or {}).get("type")
@@ -96,7 +88,8 @@ class LocalServer:
         return read_health(VaultClient(Connection.from_options({"proxies": {}, **self.vault})), use_token=False)
 
 
-def _run(command: Sequence[str]) -> tuple[int, str]:
+def run_program(command: Sequence[str]) -> tuple[int, str]:
+    """Return the exit code and the output."""
     try:
         # pylint: disable-next=ansible-bad-function
         finished = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)

@@ -38,6 +38,8 @@ from ..base.errors import (
 )
 from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
+from ..recovery.engine.settings import Settings
+from ..recovery.restore.choice import choose_in_stores
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest, known_dependencies, known_product
 from ..snapshot.passport import Passport
@@ -60,7 +62,6 @@ from .workspace import check_resources
 CLIENT_ADDRESS = "192.0.2.1"
 """The address from which the node sees all requests. No real client has it (RFC 5737), so a login that is bound to
 this address works on a restored node, but not on the origin."""
-CANDIDATES = 3
 STOP_GRACE_SECONDS = 30.0
 """Seconds to wait for Vault to stop after SIGTERM."""
 
@@ -221,9 +222,16 @@ def _fails_requests(client: VaultClient) -> bool:
     return False
 
 
-def download(stores: Sequence[Store], name: str, directory: Path) -> FetchResult:
-    """Download and verify a snapshot. For `name` see `fetch`. Raises SnapshotError and FileError."""
-    return fetch(stores, name, directory / "restore.snap", CANDIDATES, datetime.now(timezone.utc))
+def download(
+    stores: Sequence[Store], name: str, directory: Path, candidates: int = Settings.snapshot_candidates, seal: str = ""
+) -> FetchResult:
+    """Download and verify the snapshot that a recovery would choose. Raises SnapshotError and FileError."""
+
+    def fetch_from(sources: Sequence[Store]) -> FetchResult:
+        now = datetime.now(timezone.utc)
+        return fetch(sources, name, directory / "restore.snap", candidates, now, seal_type=seal or None)
+
+    return choose_in_stores(stores, candidates, fetch_from)
 
 
 @contextmanager

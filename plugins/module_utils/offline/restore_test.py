@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Restore the newest snapshot on an isolated node, check its content, and store the result beside the snapshot."""
+"""Restore the newest snapshot on an isolated node, check its content, and store the result."""
 
 from __future__ import annotations
 
@@ -14,9 +14,12 @@ from pathlib import Path
 from typing import Any, Optional, TypedDict, cast
 
 from ..backup.catalog import isolate_store, iter_valid_copies, sort_newest_first
-from ..backup.fetch import FetchResult
-from ..backup.history import EMPTY, read_history
+from ..backup.evidence import add_trial, read_record, summarize_found
+from ..backup.fetch import LATEST, FetchResult
+from ..backup.history import EMPTY, judge_newest, read_history
 from ..backup.inventory import get_likely_time, take_inventory
+from ..backup.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, list_own, make_trial
+from ..backup.restore_schedule import ROUND_SECONDS, end_schedule, find_overdue_time
 from ..backup.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..base import textfile
 from ..base.durations import SECONDS
@@ -34,6 +37,7 @@ from ..base.formats import check_format
 from ..base.settings import Kind, read
 from ..base.times import format_now
 from ..base.untrusted import sanitize
+from ..node import agent_units
 from ..snapshot import manifest as manifests
 from ..snapshot.manifest import known_dependencies
 from ..stores import open_store
@@ -41,7 +45,7 @@ from ..stores.base import Store, get_restore_test_name
 from ..stores.options import parse_stores
 from ..vault.secrets import check_secret
 from . import secrets_compare, secrets_objects
-from .local_server import LocalServer
+from .local_server import LocalServer, run_program
 from .mount_check import check_mounts
 from .node import Restored, download, restored_node
 from .node_options import NODE_SPEC, NodeOptions
@@ -136,6 +140,12 @@ def clean(settings: Settings) -> None:
         pass
 
 
+def retire(settings: Settings) -> None:
+    """Record in the stores that the test is being removed. Raises FileError."""
+    for store in settings.stores:
+        end_schedule(store)
+
+
 def skip_unless_due(settings: Settings) -> str:
     """Return why this node leaves the test to another node, or "". Raises CustodesError.
 
@@ -147,10 +157,14 @@ def skip_unless_due(settings: Settings) -> str:
     # The test itself reports a store that does not work.
     with suppress(FileError):
         history = read_history(settings.stores[0])
-    is_proven = settings.server.is_proven(history, time.time())
-    reason = f"{history['proven']} has recently passed" if is_proven else settings.server.find_obstacle()
+    tests = [trial for trial in history["trials"] if trial["by"] == RESTORE_TEST]
+    last_test = judge_newest({**history, "trials": tests}, settings.server.logins_since)
+    is_recent = time.time() - last_test.proven_at < ROUND_SECONDS
+    is_due = not is_recent or not judge_newest(history, 0).proof or Path(agent_units.RESTORE_TEST_REQUEST).exists()
+    reason = settings.server.find_obstacle() if is_due else "a restore test has recently passed"
     if reason and settings.metrics_file:
-        textfile.write(settings.metrics_file, _render([_describe_last_pass(history["tested_at"])]))
+        passes = [trial["ended_at"] for trial in list_own(tests, history["snapshot"]) if trial["passed"]]
+        textfile.write(settings.metrics_file, _render([_describe_last_pass(int(max(passes, default=0)))]))
     return reason
 
 
@@ -169,32 +183,41 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
     report: Report = {**previous, "snapshot": None, "result": PASSED, "problem": None, "warnings": []}
     report["format"] = STATE_FORMAT
     report["started"] = format_now()
-    snapshot = None
+    snapshot, checks = None, [RESTORE]
     try:
         with workspace(settings.node.directory, is_scheduled=True) as directory:
-            name = report["snapshot"] = _find_newest(settings.stores)
-            snapshot = download(settings.stores, name, directory)
+            snapshot = _download_newest(settings.stores, directory, report)
             with restored_node(settings.get_node(), snapshot, environ) as node:
                 _check_content(node, settings.canaries, report["warnings"])
                 counts = _count_secrets(secrets_objects.Cluster(node.client), report["warnings"])
-        _check_losses({} if accept_loss else previous["secrets"], counts, settings.max_key_loss_percent)
+        baseline = {} if accept_loss else _find_baseline(settings.stores, snapshot, report)
+        checks.append(COUNTS)
+        _check_losses(baseline, counts, settings.max_key_loss_percent)
         report.update({"last_passed": int(time.time()), "secrets": counts})
     except BusyError:
         raise
     except CustodesError as error:
         report.update({"result": DAMAGED if isinstance(error, ContentError) else FAILED, "problem": str(error)})
     report["seconds"] = round(time.monotonic() - started)
-    # A listing shows a result only with a manifest, and the tool that made the snapshot would never delete it.
-    if snapshot and snapshot.manifest is not None:
-        _publish(settings.stores, snapshot, report)
+    _publish(settings.stores, snapshot, report, _make_trial(settings, snapshot, report, checks))
     if settings.metrics_file:
         textfile.write(settings.metrics_file, render_metrics(report))
     write_json(settings.state_file, report)
     return report
 
 
+def _download_newest(stores: Sequence[Store], directory: Path, report: Report) -> FetchResult:
+    """Download the recovery's choice. If that has fallen back to an older snapshot, try the newest one instead."""
+    newest = report["snapshot"] = _find_newest(stores)
+    found = download(stores, LATEST, directory)
+    chosen = found.copy.entry.name
+    if chosen != newest and any(rejection["name"] == newest for rejection in found.rejected):
+        return download(stores, newest, directory)
+    report["snapshot"] = chosen
+    return found
+
+
 def _find_newest(stores: Sequence[Store]) -> str:
-    """Return the name of the newest snapshot. A download of "latest" would fall back to an older one, and pass."""
     inventory, now = take_inventory(stores), datetime.now(timezone.utc)
     for copy, _manifest in iter_valid_copies(inventory.own, now):
         return copy.entry.name
@@ -249,6 +272,19 @@ def _count_secrets(cluster: secrets_objects.Cluster, warnings: list[str]) -> dic
     return counts
 
 
+def _find_baseline(stores: Sequence[Store], snapshot: FetchResult, report: Report) -> dict[str, int]:
+    """Return the numbers of secrets of the last pass on any host. This host may have been unable to store its own."""
+    trials: list[Trial] = []
+    for store in stores:
+        try:
+            trials += read_record(store)
+        except FileError as error:
+            report["warnings"].append(f"The secrets were not compared with the tests in {store.label}: {error}")
+    counted = [trial for trial in list_own(trials, summarize_found(snapshot)) if COUNTS in trial["passed"]]
+    is_newer = bool(counted) and counted[-1]["ended_at"] >= report["last_passed"]
+    return counted[-1]["secrets"] if is_newer else report["secrets"]
+
+
 def _check_losses(previous: Mapping[str, int], counts: Mapping[str, int], max_percent: float) -> None:
     losses = [
         f"{path} has {counts.get(path, 0)} instead of {before}"
@@ -262,16 +298,35 @@ def _check_losses(previous: Mapping[str, int], counts: Mapping[str, int], max_pe
         )
 
 
-def _publish(stores: Sequence[Store], snapshot: FetchResult, report: Report) -> None:
-    result = {name: report[name] for name in ("result", "seconds", "problem")}
-    result.update(format=manifests.FORMAT, tested_at=report["started"], sha256=snapshot.to_dict()["sha256"])
+def _make_trial(settings: Settings, snapshot: FetchResult | None, report: Report, checks: Sequence[str]) -> Trial:
+    now = time.time()
+    trial = make_trial(RESTORE_TEST, now, summarize_found(snapshot) if snapshot else {})
+    if report["problem"]:
+        trial.update({"failed": [*checks], "problem": report["problem"]})
+    else:
+        trial.update({"passed": [*checks], "secrets": report["secrets"]})
+    if not settings.node.key_shares:
+        trial["overdue_at"] = find_overdue_time(run_program, f"{agent_units.RESTORE_TEST}.timer", now)
+    return trial
+
+
+def _publish(stores: Sequence[Store], snapshot: FetchResult | None, report: Report, trial: Trial) -> None:
     for store in stores:
         try:
-            with isolate_store(store):
-                if any(entry.name == report["snapshot"] for entry in store.list_snapshots()):
-                    store.write_manifest(get_restore_test_name(snapshot.copy.entry.name), result)
+            # A listing shows a result only with a manifest, and the tool that made the snapshot would never delete it.
+            if snapshot and snapshot.manifest is not None:
+                _write_beside(store, snapshot, report)
+            add_trial(store, trial)
         except CustodesError as error:
             report["warnings"].append(f"The result was not stored in {store.label}: {error}")
+
+
+def _write_beside(store: Store, snapshot: FetchResult, report: Report) -> None:
+    result = {name: report[name] for name in ("result", "seconds", "problem")}
+    result.update(format=manifests.FORMAT, tested_at=report["started"], sha256=snapshot.to_dict()["sha256"])
+    with isolate_store(store):
+        if any(entry.name == report["snapshot"] for entry in store.list_snapshots()):
+            store.write_manifest(get_restore_test_name(snapshot.copy.entry.name), result)
 
 
 def render_metrics(report: Report) -> str:

@@ -190,5 +190,6 @@ def _plan_proof(plan: Plan) -> HostProof:
         provers=list(plan.placement.provers),
         needs_all=plan.placement.place is Place.TESTERS,
         is_needed=plan.needs_proof,
+        is_forced=plan.proves_again,
         escrow=escrow if makes_escrow else {},
     )

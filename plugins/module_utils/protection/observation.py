@@ -13,7 +13,8 @@ from typing import Any, TypeVar
 
 from ..assessment.cluster import read_present_keys
 from ..backup.escrows import Escrow, Fit, find_best, list_escrows, locate_escrow
-from ..backup.history import EMPTY, History, read_history
+from ..backup.history import EMPTY, History, judge_newest, read_history
+from ..backup.proven import Standing
 from ..backup.schedule import read_rpo
 from ..base.errors import CustodesError, ProtectionError, VaultAuthError, VaultPermissionError
 from ..snapshot.passport import get_passport
@@ -125,10 +126,9 @@ class Protection:
     lacks_canary: bool
 
     @property
-    def is_proven(self) -> bool:
-        """Whether a restore has proven a snapshot that has today's logins."""
-        history = self.history or EMPTY
-        return bool(history["proven"]) and history["proven_at"] >= self.logins_since and not self.missing_roles
+    def standing(self) -> Standing:
+        """The evidence for a snapshot that has today's logins."""
+        return Standing() if self.missing_roles else judge_newest(self.history or EMPTY, self.logins_since)
 
     @property
     def lacks_snapshot(self) -> bool:
@@ -235,8 +235,7 @@ def _read_history(site: Site, cluster: Cluster, store: Options) -> History | Non
     if not found:
         return None
     newest = max(found, key=lambda one: one["newest_at"])
-    proven = max(found, key=lambda one: one["proven_at"])
-    return {**newest, "proven": proven["proven"], "proven_at": proven["proven_at"]}
+    return {**newest, "trials": [trial for one in found for trial in one["trials"]]}
 
 
 def _find_escrow(reader: Reader, cluster: Cluster, stores: Sequence[Options]) -> Fit | None:

@@ -73,13 +73,13 @@ class Plan:
 
     @property
     def proves_again(self) -> bool:
-        """Whether the user asks for a new proof. With auto-unseal, the timer repeats it."""
-        return self.cluster.is_shamir and to_bool(self.site.settings.get("vault_protect_prove_again"))
+        """Whether the user asks for a new proof."""
+        return to_bool(self.site.settings.get("vault_protect_prove_again"))
 
     @property
     def needs_proof(self) -> bool:
         """Whether no earlier proof counts."""
-        return self.proves_again or not self.protection.is_proven
+        return self.proves_again or not self.protection.standing.proof
 
     @property
     def needs_escrow(self) -> bool:
@@ -131,6 +131,9 @@ class Plan:
         # For pods, the controller takes this snapshot, and may have no access to the store.
         if self.site.is_in_pods and self.protection.history is None:
             return False
+        repeats_proof = self.proves_again or bool(self.protection.standing.failures)
+        if repeats_proof and not self.missing_for_proof:
+            return True
         return self.changes_vault or bool(self.answers.key_shares) or self.protection.lacks_snapshot
 
     @property

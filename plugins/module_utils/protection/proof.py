@@ -12,7 +12,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Protocol
 
-from ..backup.history import History, read_history
+from ..backup.evidence import write_record
+from ..backup.history import EMPTY, History, judge_newest, read_history
 from ..backup.restore_tests import PASSED
 from ..base.errors import CustodesError
 from ..base.paths import make_directory
@@ -20,7 +21,7 @@ from ..offline import restore_test, sandbox
 from ..offline.node_options import NodeOptions
 from ..offline.workspace import get_default_directory, temporary_directory
 from ..stores import open_store
-from ..stores.base import MANIFEST_SUFFIX, get_restore_test_name
+from ..stores.base import EVIDENCE, MANIFEST_SUFFIX, get_restore_test_name
 from ..vault.own_objects import AUTH_MOUNT, CANARY
 from ..vault.products import OPENBAO
 from .host import Facts
@@ -65,17 +66,19 @@ def prove(request: Mapping[str, Any], node: Node, environ: Mapping[str, str]) ->
         history = node.read_history(store["path"]) if is_remote else read_history(open_store(store))
     except CustodesError as error:
         return Verdict(f"Not proven: the controller cannot read the store. {error}")
-    if history and history["proven"] and history["proven_at"] >= request["logins_since"] and not request.get("again"):
-        text = f"Proven by an earlier restore test: {history['proven']} was restored on an isolated node."
-        return Verdict(text, is_proven=True)
+    standing = judge_newest(history or EMPTY, request["logins_since"])
+    if standing.proof and not request.get("again"):
+        name = standing.proof["snapshot"]["name"]
+        return Verdict(f"Proven by an earlier restore test: {name} was restored on an isolated node.", is_proven=True)
     if not request["key_shares"]:
-        return Verdict(f"Not proven: {request['missing'] or 'no restore test has passed yet'}.")
+        missing = request["missing"] or "no new restore test has passed"
+        return Verdict(f"Not proven: {missing}. {standing.describe_failure()}".rstrip())
     if not history or history["newest_at"] < request["logins_since"]:
         return Verdict("Not proven: the store has no snapshot that is newer than the logins. Run this again.")
     try:
         make_directory(get_default_directory())
         with temporary_directory(get_default_directory()) as directory:
-            report = _restore(request, node, history["newest"], directory, environ)
+            report = _restore(request, node, history, directory, environ)
     except (CustodesError, OSError) as error:
         return Verdict(f"Not proven: {error}")
     if report["result"] != PASSED:
@@ -85,13 +88,15 @@ def prove(request: Mapping[str, Any], node: Node, environ: Mapping[str, str]) ->
 
 
 def _restore(
-    request: Mapping[str, Any], node: Node, name: str, directory: Path, environ: Mapping[str, str]
+    request: Mapping[str, Any], node: Node, history: History, directory: Path, environ: Mapping[str, str]
 ) -> restore_test.Report:
     store, login, copy = request["store"], request["login"], directory / "store"
+    name = history["newest"]
     if is_remote := store["type"] == "filesystem":
         make_directory(copy)
         for file in (name, name + MANIFEST_SUFFIX):
             node.fetch(f"{store['path']}/{file}", copy / file, as_root=True)
+        write_record(open_store(str(copy)), sorted(history["trials"], key=lambda trial: trial["ended_at"]))
     options = NodeOptions(
         key_shares=request["key_shares"],
         restored_role_id=login["role_id"],
@@ -101,9 +106,9 @@ def _restore(
     )
     stores = [open_store({**store, "path": str(copy)} if is_remote else store)]
     report = restore_test.run(restore_test.Settings(stores, options, [CANARY], 100, directory / "state", None), environ)
-    result = get_restore_test_name(name) + MANIFEST_SUFFIX
-    if is_remote and (copy / result).exists():
-        node.put(copy / result, f"{store['path']}/{result}")
+    for result in (get_restore_test_name(name) + MANIFEST_SUFFIX, EVIDENCE + MANIFEST_SUFFIX):
+        if is_remote and (copy / result).exists():
+            node.put(copy / result, f"{store['path']}/{result}")
     return report
 
 

@@ -43,12 +43,14 @@ class HostProof:
         provers: the hosts that may run the test now, the best one first.
         needs_all: each of them runs it.
         is_needed: run it even if its settings have not changed.
+        is_forced: run it even if a node has recently passed.
         escrow: the request of `first_runs.make_escrow`, or {}.
     """
 
     provers: list[str] = field(default_factory=list)
     needs_all: bool = False
     is_needed: bool = False
+    is_forced: bool = False
     escrow: Options = field(default_factory=dict)
 
     def choose_provers(self, obstacles: Mapping[str, str | None]) -> list[str]:

@@ -140,15 +140,18 @@ class SnapshotReader:
                     break
         return self._written_at, self._meta.get("Index", 0)
 
-    def read_keys(self, chunks: Iterable[bytes]) -> Passport:
+    def read_keys(self, chunks: Iterable[bytes], whole_up_to: int = 0) -> Passport:
         """Read only the start, and return a passport without leases, quotas and namespaces. Nothing is verified.
+
+        Args:
+            whole_up_to: read to the end, which shows ``newer_key_id``, if state.bin has at most this many bytes.
 
         Raises:
             SnapshotCorruptError: the bytes cannot be the start of a valid snapshot.
         """
         for chunk in unwrap(chunks):
             self.feed(chunk)
-            if self._entries.passport.has_keys:
+            if self._entries.passport.has_keys and self._meta["Size"] > whole_up_to:
                 break
         return self._entries.passport.finish()
 
@@ -327,6 +330,7 @@ class SnapshotReader:
     def _handle_sealed(self, data: bytes) -> None:
         if not data:
             raise SnapshotCorruptError("SHA256SUMS.sealed is empty")
+        self._entries.passport.add_sealed_sums(data)
         self._expect_padding(SEALED, len(data))
 
     def _handle_end(self, block: bytes) -> None:

@@ -25,6 +25,7 @@ SCHEMA = {
     "shares": int,
     "threshold": int,
     "key_id": str,
+    "newer_key_id": str,
     "key_generation": str,
     "key_check": str,
     "recovery_key_mark": str,
@@ -70,6 +71,7 @@ class Passport(TypedDict):
     shares: int
     threshold: int
     key_id: str
+    newer_key_id: str
     key_generation: str
     key_check: str
     recovery_key_mark: str
@@ -92,6 +94,7 @@ class PassportCollector:
         self._lists: dict[str, list[str]] = {name: [] for name in _LISTS.values()}
         self._leases: dict[bytes, int] = {}
         self._sealed_namespaces = 0
+        self._present_key_id = ""
         self._products: set[str] = set()
 
     @property
@@ -107,6 +110,11 @@ class PassportCollector:
         """Keep the Raft configuration in meta.json."""
         servers = sanitize(configuration, {"Servers": [{"ID": str, "Address": str}]})["Servers"]
         self._lists["nodes"] = [f"{server['ID']} {server['Address']}"[:_MAX_NAME_BYTES] for server in servers]
+
+    def add_sealed_sums(self, blob: bytes) -> None:
+        """Keep the ID of the key with which the seal encrypts today. `blob` is the file SHA256SUMS.sealed."""
+        with suppress(LookupError, ValueError):
+            self._present_key_id = read_field(blob, 5, 3).decode()
 
     def add_name(self, key: bytes) -> None:
         """Count an entry with one of PREFIXES."""
@@ -156,6 +164,8 @@ class PassportCollector:
                 passport["key_check"] = key_check_value(read_field(entries[STORED_KEYS], 2, 1))
             else:
                 passport["key_id"] = read_field(entries[STORED_KEYS], 2, 5, 3).decode()
+        if passport.get("key_id") not in (None, self._present_key_id):
+            passport["newer_key_id"] = self._present_key_id
         # If the cluster uses auto-unseal, a rekey changes only the recovery key. A new root key does not change the key
         # shares, so it does not start a new key generation.
         names = (STORED_KEYS, _SHAMIR_KEY) if passport.get("seal_type") == "shamir" else (_RECOVERY_KEY,)
@@ -183,6 +193,16 @@ def get_passport(source: Mapping[str, object]) -> Passport:
 def have_other_nodes(one: Passport, other: Passport) -> bool:
     """Return whether two snapshots share no node. Nothing else sets a restored copy apart from its source cluster."""
     return bool(one["nodes"] and other["nodes"]) and set(one["nodes"]).isdisjoint(other["nodes"])
+
+
+def describe_rotation(passport: Passport) -> str:
+    """Return a warning if the seal key was rotated, and the snapshot still needs the previous one. Otherwise ""."""
+    if not passport["newer_key_id"]:
+        return ""
+    return (
+        f"The {passport['seal_type']} seal encrypts with the key {passport['newer_key_id']}, but the root key is still "
+        f"encrypted with {passport['key_id']}. No node unseals if that previous key has been retired."
+    )
 
 
 def secret_leases(passport: Passport) -> dict[str, int]:

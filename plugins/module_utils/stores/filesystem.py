@@ -23,6 +23,7 @@ from ..base.paths import make_directory, remove_file
 from ..snapshot.manifest import Manifest, read_manifest
 from ..snapshot.names import is_date_folder, taken_at
 from .base import (
+    EVIDENCE,
     LOCK,
     MANIFEST_SUFFIX,
     Listing,
@@ -167,8 +168,11 @@ class FilesystemStore:
         return []
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
-        self._make_directory()
-        write_json(self._path(name, MANIFEST_SUFFIX), manifest)
+        # The restore test runs as root, but the backup's user must own the directory, and read the record.
+        is_evidence = name == EVIDENCE
+        if not is_evidence:
+            self._make_directory()
+        write_json(self._path(name, MANIFEST_SUFFIX), manifest, for_directory_owner=is_evidence)
 
     def read_manifest(self, name: str) -> Manifest | None:
         return read_manifest(self._path(name, reading=True))

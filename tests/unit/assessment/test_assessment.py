@@ -30,6 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fa
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fixes import Fixes
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import PROOF, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_deadlines import (
     CrlDeadline,
@@ -133,8 +134,28 @@ def test_a_row_names_what_a_recovery_lacks(disaster, facts, words):
     assert words in row(disaster, **facts)["why"]
 
 
+def tried(age, **checks):
+    return make_trial(PROOF, NOW - age, {"passport": KEYS}, **checks)
+
+
+def test_a_failure_in_one_store_ends_the_proof_in_another():
+    stores = [*store(trials=[tried(DAY, passed=["restore"])]), *store(trials=[tried(HOUR, failed=["restore"])])]
+    assert {row(name, stores=stores)["verdict"] for name in NEED_SNAPSHOTS} == {"unknown"}
+
+
+@pytest.mark.parametrize(("age", "verdict"), [(DAY, "unknown"), (60, "survives")])
+def test_a_new_escrow_snapshot_ends_the_failure_of_its_check(age, verdict):
+    escrow = replace(ESCROW, snapshot=replace(ESCROWED, made_at=NOW - age))
+    assert row("seal_key_lost", stores=[*store(trials=[tried(HOUR, failed=["escrow"])]), escrow])["verdict"] == verdict
+
+
+def test_the_manifest_shows_a_rotated_seal_key_of_a_large_cluster():
+    stores = snapshot(passport={**KEYS, "newer_key_id": "v2"})
+    assert {row(name, stores=stores)["verdict"] for name in NEED_SNAPSHOTS} == {"unknown"}
+
+
 def test_each_row_has_its_keys_and_its_proof():
-    result = assess(stores=[*snapshot(proven_at=NOW - HOUR), ESCROW])
+    result = assess(stores=[*store(trials=[tried(HOUR, passed=["restore"])]), ESCROW])
     rows = {one["id"]: one for one in result["disasters"]}
     proven = {name for name, one in rows.items() if one["proven_at"] == "2027-01-15T07:00:00Z"}
     assert proven == {"site_lost", "cluster_lost", "secret_deleted"}

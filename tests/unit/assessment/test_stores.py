@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fa
     NoSnapshot,
     Unknown,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, write_manifest
@@ -26,6 +27,11 @@ from unit.assessment.test_assessment import BUCKET, CLUSTER, KEY, NOW, OWN_SERVE
 def observe(directory):
     [found] = assessment_stores.observe_stores([str(directory)], CLUSTER, NOW)
     return found.snapshot
+
+
+def judge_store(directory):
+    [found] = assessment_stores.observe_stores([str(directory)], CLUSTER, NOW)
+    return judge(found.trials, found.snapshot.manifest, NOW)
 
 
 def own(directory, age, cluster_id="ours", test=None):
@@ -87,9 +93,9 @@ def test_a_large_snapshot_needs_a_manifest(tmp_path, monkeypatch):
 def test_the_last_restore_test_counts_for_later_snapshots(tmp_path):
     own(tmp_path, 60)
     own(tmp_path, 900, test="passed")
-    assert (observe(tmp_path).proven_at, observe(tmp_path).doubt) == (NOW - 900, None)
+    assert judge_store(tmp_path).proven_at == NOW - 900
     own(tmp_path, 600, test="failed")
-    assert observe(tmp_path).doubt
+    assert judge_store(tmp_path).failures
 
 
 def test_a_damaged_manifest_does_not_hide_older_snapshots(tmp_path):

@@ -23,7 +23,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup import
     configuration_snapshots as configuration,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.evidence import read_trials
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch as fetch_snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.pruning import select_expired
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.staging import list_staged
@@ -150,6 +152,13 @@ def test_a_failed_restore_test_keeps_the_last_pass_of_the_state(tmp_path):
     assert restore_test.read_last_report(settings) == old
     report = restore_test.run(settings, {})
     assert (report["result"], report["last_passed"], report["secrets"]) == ("failed", old["last_passed"], {"apps/": 12})
+
+
+def test_the_last_proof_is_evidence(tmp_path):
+    trials = read_trials(open_store(str(copy("e9f57ceb", "last_proof", tmp_path))))
+    today = {"passport": {"cluster_mark": "c1", "key_generation": "g1", "root_key_mark": "r1"}}
+    standings = [judge(trials, today, 2e9, check) for check in ("restore", "login", "escrow")]
+    assert [(one.proven_at, len(one.failures)) for one in standings] == [(1796115600, 0), (0, 1), (0, 0)]
 
 
 def test_a_newer_state_of_the_restore_test_is_refused(tmp_path):

@@ -10,14 +10,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any
 
 from ...backup.fetch import FetchResult
 from ...base.files import new_file
 from ...base.paths import make_directory, open_for_reading
 from ...node.public_config import PublicConfig
+from ...recovery.engine.settings import Settings
 from ...snapshot.passport import Passport, get_passport
-from ...stores.base import Store
+from ...vault import auth
+from ...vault.client import VaultClient
+from ...vault.connection import Connection
 from ..node import Restored, restored_node
 from ..node_options import NodeOptions
 from ..workspace import remove_directory
@@ -28,24 +30,26 @@ class Request:
     """The input of a proof.
 
     Attributes:
-        escrow_stores: where escrow snapshots are.
+        recovery: the settings of the recovery that is to be proven.
         node: the options of the nodes, without a login and without key shares.
-        login: the options with which a recovery logs in, or {}.
         key_shares: as they were entered, also the invalid and the repeated ones.
         new_program: the server program to compare with the present one, or "".
         token: for that comparison, if the key shares give no root token.
         configs: the configuration of each node by its name, or the reason why it was not read.
     """
 
-    stores: Sequence[Store]
-    escrow_stores: Sequence[Store]
+    recovery: Settings
     node: NodeOptions
-    login: Mapping[str, Any] = field(default_factory=dict)
-    canaries: Sequence[str] = ()
     key_shares: Sequence[str] = ()
     new_program: str = ""
     token: str = ""
     configs: Mapping[str, PublicConfig | str] = field(default_factory=dict)
+
+    def log_in(self, connection: Connection) -> VaultClient:
+        """Log in to a node as the recovery does. Raises VaultError."""
+        client = VaultClient(replace(connection, namespace=self.recovery.login_namespace or None))
+        auth.authenticate(client, self.recovery.login, {})
+        return client
 
 
 @dataclass(frozen=True, repr=False)

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from ...backup.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
+
 PROVEN, FAILED, NOT_TESTED = "proven", "failed", "not tested"
-SHARES, RESTORE, LOGIN, SECRET, ESCROW = "key_shares", "restore", "login", "secret", "escrow"
 TITLES = {
     SHARES: "Each key share is right",
     RESTORE: "The newest snapshot restores",

@@ -5,29 +5,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime, timezone
 from functools import partial
 
-from ...backup.clusters import read_keys
-from ...backup.escrows import list_escrows
 from ...backup.fetch import FetchResult
+from ...backup.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
 from ...base.errors import CustodesError, NodeStartError, VaultConfigError, VaultError
+from ...recovery.restore.escrow_choice import find_obstacle, list_candidates
 from ...snapshot.combination import combine
 from ...snapshot.key_check import shares_match
 from ...snapshot.keys import Keys
-from ...vault import auth
+from ...stores import open_store
 from ...vault.client import VaultClient
 from ...vault.generate_root import generate_root
-from ...vault.products import is_enterprise
 from ...vault.secrets import check_secret
 from ..mount_check import check_mounts
 from ..node import Restored
 from ..node_options import SEAL_TYPES
 from .bench import Bench, Request, Subject
-from .checks import ESCROW, FAILED, LOGIN, NOT_TESTED, PROVEN, RESTORE, SECRET, SHARES, Check
+from .checks import FAILED, NOT_TESTED, PROVEN, Check
 from .content import find_secret
 from .shares import Shares, check_shares
 
@@ -45,6 +43,7 @@ class Rehearsal:
     Attributes:
         checks: the results by ID. A check that is missing had no running node.
         quorum: just enough of today's key shares.
+        has_tried: whether a node was asked to restore the snapshot.
         restorable: the forms of the snapshot that a node has restored: with its own seal, and with the escrow's.
     """
 
@@ -52,6 +51,7 @@ class Rehearsal:
         self._request, self._bench, self._subject = request, bench, Subject(snapshot)
         self.checks: dict[str, Check] = {}
         self.quorum: Sequence[str] = ()
+        self.has_tried = False
         self.restorable: list[Subject] = []
 
     def run(self) -> None:
@@ -81,6 +81,7 @@ class Rehearsal:
         return self._restore(self._subject)
 
     def _restore(self, subject: Subject) -> Check:
+        self.has_tried = True
         try:
             with self._bench.restore(subject) as node:
                 return self._use(node, subject)
@@ -108,54 +109,51 @@ class Rehearsal:
         return Check(PROVEN, " ".join([f"The snapshot was restored {seconds}.", *mounts.warnings]))
 
     def _log_in(self, client: VaultClient) -> Check:
-        login = self._request.login
+        recovery = self._request.recovery
+        login = recovery.login
         if not login:
             return Check(NOT_TESTED, "vault_recovery_auth is not set.")
         if (method := login.get("auth_method") or "token") not in _OFFLINE_METHODS:
             return Check(NOT_TESTED, f"The auth method {method} needs a system that an isolated node cannot reach.")
         try:
-            auth.authenticate(client, login, {})
-            if not self._request.canaries:
-                client.request("GET", "auth/token/lookup-self")
-            problems = [check_secret(client, path).problem for path in self._request.canaries]
+            session = self._request.log_in(client.connection)
+            if not recovery.canaries:
+                session.request("GET", "auth/token/lookup-self")
+            reader = VaultClient(replace(client.connection, namespace=recovery.canary_namespace or None), session.token)
+            problems = [check_secret(reader, path).problem for path in recovery.canaries]
         except VaultError as error:
-            client.token = None
             return Check(FAILED, f"{error} Run protect_vault, and replace your copies of the kit.")
+        # A token of a namespace cannot test the mounts of the root namespace.
+        client.token = None if recovery.login_namespace else session.token
         if any(problems):
             return Check(FAILED, " ".join(filter(None, problems)))
-        return Check(PROVEN, f"It has read {', '.join(self._request.canaries) or 'its own token'}.")
+        return Check(PROVEN, f"It has read {', '.join(recovery.canaries) or 'its own token'}.")
 
     def _open_with_escrow(self) -> Check:
         subject, problems = self._subject, list[str]()
-        if any(map(is_enterprise, subject.passport["versions"])):
-            return Check(NOT_TESTED, "With Vault Enterprise, an escrow snapshot opens no later snapshot.")
-        escrows = list(self._iter_escrows(problems))
+        manifest, recovery = subject.snapshot.manifest or {}, self._request.recovery
+        if obstacle := find_obstacle(manifest, subject.passport, subject.passport):
+            return Check(NOT_TESTED, f"No escrow snapshot can open the snapshot: {obstacle}.")
+        stores = [open_store(options) for options in recovery.list_escrow_stores(recovery.stores)]
+        escrows = list_candidates(stores, subject.snapshot.to_dict(), problems.append)
         if not escrows:
             result, missing = (NOT_TESTED, "") if problems else (FAILED, " Run protect_vault to make one.")
             return Check(result, " ".join([f"No escrow snapshot of this cluster was found.{missing}", *problems]))
         if not self._request.key_shares:
             return Check(NOT_TESTED, "It needs the recovery key shares.")
         newest = Keys.read_file(subject.snapshot.path)
-        for name, keys in escrows:
+        for escrow, keys in escrows:
+            name = escrow.location
             shares = self._check_offline(keys.passport["threshold"], keys.passport["key_check"])
             if keys.passport["recovery_key_mark"] == subject.passport["recovery_key_mark"]:
                 self.checks.setdefault(SHARES, shares.check)
             root_key = keys.find_root_key(shares.quorum) if shares.quorum else None
             if root_key and newest.is_opened_by(root_key):
+                if obstacle := find_obstacle(manifest, subject.passport, keys.passport):
+                    return Check(FAILED, f"A recovery would not open the snapshot with {name}: {obstacle}.")
                 return self._restore_combined(name, keys, shares.quorum)
             problems.append(f"{name} has another root key." if root_key else f"The shares do not unseal {name}.")
         return Check(FAILED, f"{' '.join(problems[:3])} If the shares are right, run protect_vault for a new escrow.")
-
-    def _iter_escrows(self, problems: list[str]) -> Iterator[tuple[str, Keys]]:
-        mark = self._subject.passport["cluster_mark"]
-        for store in self._request.escrow_stores:
-            try:
-                for escrow in list_escrows(store, datetime.now(timezone.utc)):
-                    keys = read_keys(escrow.copy)
-                    if keys.passport["seal_type"] == "shamir" and keys.passport["cluster_mark"] == mark:
-                        yield escrow.location, keys
-            except CustodesError as error:
-                problems.append(str(error))
 
     def _restore_combined(self, name: str, keys: Keys, quorum: Sequence[str]) -> Check:
         snapshot, path = self._subject.snapshot, self._bench.directory / "combined.snap"

@@ -6,18 +6,23 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
-from ...backup.fetch import LATEST
-from ...backup.last_proof import LastProof, identify_keys, write_last_proof
-from ...base.errors import CustodesError, RestoredNodeError
+from ...backup.evidence import add_trial, summarize_found
+from ...backup.fetch import LATEST, FetchResult
+from ...backup.proven import ESCROW, PROOF, RESTORE, SECRET, SHARES, Trial, make_trial
+from ...base.errors import CustodesError, RestoredNodeError, SnapshotError
 from ...base.times import format_utc
+from ...recovery.engine import manifest_defaults
+from ...stores import open_store
+from ...stores.base import Store
 from ..node import choose_binary, download, find_program
 from ..sandbox import find_obstacle
 from ..workspace import workspace
 from .bench import Bench, Request, Subject
-from .checks import ESCROW, FAILED, NOT_TESTED, PROVEN, RESTORE, SECRET, TITLES, Check
+from .checks import FAILED, NOT_TESTED, PROVEN, TITLES, Check
 from .rehearsal import Rehearsal
 from .upgrade import BREAKS, Comparison
 
@@ -32,10 +37,17 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
         raise RestoredNodeError(f"Cannot isolate a node on this machine: {obstacle}. Nothing was started.")
     if request.new_program:
         find_program(request.new_program)
+    stores = [open_store(options) for options in request.recovery.stores]
+    recording = stores if stores_result else []
     with workspace(request.node.directory) as directory:
-        snapshot = download(request.stores, LATEST, directory)
+        try:
+            snapshot = download(stores, LATEST, directory, request.recovery.snapshot_candidates, request.recovery.seal)
+        except SnapshotError as error:
+            _store(recording, make_trial(PROOF, time.time(), {}, failed=[RESTORE], problem=str(error)))
+            raise
         manifest, passport = snapshot.manifest or {}, Subject(snapshot).passport
         find_program(choose_binary(request.node, manifest))
+        request = replace(request, recovery=manifest_defaults.apply(request.recovery, manifest))
         bench = Bench(request.node, directory, environ)
         rehearsal = Rehearsal(request, bench, snapshot)
         rehearsal.run()
@@ -43,23 +55,18 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
         if request.new_program:
             upgrade = Comparison(request, bench, rehearsal.quorum).run(rehearsal.restorable, passport["seal_type"])
     checks = _complete(rehearsal, has_escrow=passport["seal_type"] != "shamir")
-    proof: LastProof = {
-        "proven_at": format_utc(time.time()),
-        "snapshot": snapshot.copy.entry.name,
-        "keys": identify_keys(passport),
-        "checks": {name: check.result for name, check in checks.items()},
-    }
+    trial = _make_trial(rehearsal, snapshot)
     notes = [f"{one['name']} is newer, but a recovery skips it: {one['problem']}" for one in snapshot.rejected]
-    if stores_result and rehearsal.restorable:
-        notes += _store(request, proof)
+    if trial["passed"] or trial["failed"]:
+        notes += _store(recording, trial)
     return {
         "format": FORMAT,
-        "proven_at": proof["proven_at"],
+        "proven_at": format_utc(trial["ended_at"]),
         "cluster": manifest.get("cluster_name") or "",
-        "snapshot": f"{snapshot.copy.store.label}/{proof['snapshot']}",
+        "snapshot": f"{snapshot.copy.store.label}/{snapshot.copy.entry.name}",
         "checks": [{"id": name, "title": TITLES[name], **check._asdict()} for name, check in checks.items()],
         "upgrade": upgrade.to_dict() if upgrade else None,
-        "notes": [*snapshot.warnings, *notes],
+        "notes": [*snapshot.warnings, *filter(None, [snapshot.tampering]), *notes],
     }
 
 
@@ -71,12 +78,25 @@ def _complete(rehearsal: Rehearsal, *, has_escrow: bool) -> dict[str, Check]:
     return {name: check for name, check in checks.items() if has_escrow or name != ESCROW}
 
 
-def _store(request: Request, proof: LastProof) -> Iterator[str]:
-    for store in request.stores:
+def _make_trial(rehearsal: Rehearsal, snapshot: FetchResult) -> Trial:
+    """The trial has only the titles of the failed checks, because their details may quote the operator's input."""
+    passed = [name for name, check in rehearsal.checks.items() if check.result == PROVEN]
+    failed = [name for name, check in rehearsal.checks.items() if check.result == FAILED]
+    was_attempted = rehearsal.has_tried or (SHARES in failed and Subject(snapshot).is_shamir)
+    if was_attempted and not rehearsal.restorable and RESTORE not in failed:
+        failed.append(RESTORE)
+    problem = " ".join(f'The check "{TITLES[name]}" did not pass.' for name in failed)
+    return make_trial(PROOF, time.time(), summarize_found(snapshot), passed=passed, failed=failed, problem=problem)
+
+
+def _store(stores: Sequence[Store], trial: Trial) -> list[str]:
+    notes = []
+    for store in stores:
         try:
-            write_last_proof(store, proof)
+            add_trial(store, trial)
         except CustodesError as error:
-            yield f"assess_vault will not show this proof, because it was not stored in {store.label}: {error}"
+            notes.append(f"assess_vault will not show this result, because it was not stored in {store.label}: {error}")
+    return notes
 
 
 def find_failure(record: Record) -> str:

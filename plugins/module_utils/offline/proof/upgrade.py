@@ -13,7 +13,6 @@ from ...backup.download import SNAPSHOT_API
 from ...base.errors import CustodesError, NodeStartError, VaultConfigError, VaultError
 from ...base.files import new_file
 from ...snapshot.archive import verify_file
-from ...vault import auth
 from ...vault.client import VaultClient
 from ...vault.dead_mounts import Mount, format_mounts, is_external
 from ...vault.generate_root import generate_root
@@ -150,10 +149,10 @@ class Comparison:
         return VaultClient(node.client.connection, token)
 
     def _accepts_kit(self, admin: VaultClient) -> bool:
-        if self._request.login.get("auth_method") not in ("approle", "userpass"):
+        if self._request.recovery.login.get("auth_method") not in ("approle", "userpass"):
             return False
         try:
-            auth.authenticate(VaultClient(admin.connection), self._request.login, {})
+            self._request.log_in(admin.connection)
         except VaultError:
             return False
         return True

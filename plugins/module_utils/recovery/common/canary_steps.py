@@ -39,7 +39,7 @@ def read_canaries(context: Context) -> None:
 def read_everywhere(context: Context, old_token: str | None = None) -> Reads:
     """Read every canary on every node. A node that accepts `old_token` serves outdated data. Raises VaultError."""
     settings = context.settings
-    namespace = settings.namespace or context.login_namespace
+    namespace = settings.canary_namespace
     try:
         return read_secrets(
             context.session, context.nodes, settings.canaries, namespace, settings.wait_timeout, True, old_token
@@ -76,7 +76,7 @@ def _get_code(reads: Reads) -> str | None:
 def issue_credentials(context: Context) -> None:
     """Request test credentials from every dynamic canary, and revoke them."""
     settings = context.settings
-    reads = read_secrets(context.session, [], settings.dynamic_canaries, settings.namespace or context.login_namespace)
+    reads = read_secrets(context.session, [], settings.dynamic_canaries, settings.canary_namespace)
     findings = context.journal.get(Findings)
     findings.canary_code = findings.canary_code or _get_code(reads)
     secrets = [*context.state["secrets"], *_describe(context, reads)]

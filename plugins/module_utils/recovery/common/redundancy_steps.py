@@ -27,7 +27,7 @@ def record_redundancy(context: Context, problem: str) -> None:
 def await_voters(context: Context, timeout: float) -> tuple[int, str]:
     """Return the number of voters, or 0 if it is unknown, and why the cluster does not tolerate a loss, or ""."""
     # A token from a child namespace can never read the autopilot state.
-    timeout = 0 if context.login_namespace else timeout
+    timeout = 0 if context.settings.login_namespace else timeout
     try:
         with context.session() as client:
             nodes = [client.for_node(url) for url in context.nodes]

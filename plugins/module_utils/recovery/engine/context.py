@@ -191,15 +191,9 @@ class Context:
     def _login(self) -> Mapping[str, Any]:
         return self.settings.login or {"token": self.cleanup.enter_context(self.root_token(self.settings.shares))}
 
-    @property
-    def login_namespace(self) -> str:
-        """The namespace of the login. It can differ from that of the canaries."""
-        login = self.settings.login
-        return str(login.get("namespace", self.settings.namespace) or "") if login else ""
-
     def session(self, login: Mapping[str, Any] | None = None) -> AbstractContextManager[VaultClient]:
         """Log in to the restored cluster, by default with a root token if no login is set. Raises VaultError."""
-        return auth.session(self.connection(self.nodes[0], self.login_namespace), login or self._login)
+        return auth.session(self.connection(self.nodes[0], self.settings.login_namespace), login or self._login)
 
     def say(self, lines: Sequence[str]) -> None:
         """Show lines to the operator."""

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
+from ...backup.escrows import locate_escrow
 from ...backup.schedule import DEFAULT_RPO
 from ...base.errors import RecoveryError
 from ...base.redaction import hide_url
@@ -127,6 +128,10 @@ class Settings:
         """All stores of ordinary snapshots."""
         return [self.add_age_key(store) for store in (self.store, *self.other_stores)]
 
+    def list_escrow_stores(self, stores: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+        """Return the places of the escrow snapshots that belong to these stores."""
+        return [*map(locate_escrow, stores), *map(self.add_age_key, self.escrow_stores)]
+
     def add_age_key(self, store: dict[str, Any]) -> dict[str, Any]:
         """Return a store. If it is encrypted and has no private key of its own, it gets the common one."""
         identity = self.age_identity or self.typed_age_identity
@@ -154,6 +159,16 @@ class Settings:
             return self.auth
         token = (self.typed_login or "").strip()
         return {"auth_method": "token", "token": token} if token else {}
+
+    @property
+    def login_namespace(self) -> str:
+        """The namespace of the login. It can differ from that of the canaries."""
+        return str(self.login.get("namespace", self.namespace) or "") if self.login else ""
+
+    @property
+    def canary_namespace(self) -> str:
+        """The namespace of the canaries."""
+        return self.namespace or self.login_namespace
 
     @property
     def accepted_risks(self) -> list[str]:

@@ -27,7 +27,7 @@ _HEALTH_SECONDS = 30.0
 
 def log_in(context: Context) -> AbstractContextManager[VaultClient]:
     """Return a session with the leader."""
-    connection = context.connection(get_leader_url(context), context.login_namespace)
+    connection = context.connection(get_leader_url(context), context.settings.login_namespace)
     return auth.session(connection, context.settings.login)
 
 
@@ -36,7 +36,7 @@ def check_login(context: Context, client: VaultClient) -> None:
     settings = context.settings
     needed = voters.PERMISSIONS if get_plan(context).follows else {SNAPSHOT_API: "read"}
     lacking = _list_missing_permissions(client, needed)
-    namespace = settings.namespace or context.login_namespace
+    namespace = settings.canary_namespace
     reads = read_secrets(lambda: nullcontext(client), [], settings.canaries, namespace)
     # The same canaries decide at the end whether the new site works.
     if unreadable := [str(one["problem"]) for one in reads.describe() if not one["readable"]]:

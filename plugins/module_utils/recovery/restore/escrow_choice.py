@@ -1,23 +1,75 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Choose the newest snapshot that an escrow snapshot opens. The assessment makes the same choice without key shares."""
+"""Choose an escrow snapshot, and the newest snapshot that it opens. The proof and the assessment do the same."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from datetime import datetime, timezone
+from typing import NamedTuple
 
 from ...backup.catalog import Copy, may_affect_one_item
 from ...backup.clusters import read_keys
-from ...backup.escrows import get_marks
+from ...backup.escrows import Escrow, get_marks, list_escrows
 from ...base.errors import FileError, SnapshotError
+from ...base.times import format_time
+from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.keys import Keys
 from ...snapshot.manifest import Manifest
-from ...snapshot.passport import Passport
+from ...snapshot.passport import Passport, get_passport
+from ...stores.base import Store
 from ...vault.products import is_enterprise
 
 Opens = Callable[[Keys], bool]
 """Returns whether one escrow snapshot opens a snapshot."""
+
+
+class Candidate(NamedTuple):
+    """An escrow snapshot of the chosen snapshot's cluster."""
+
+    escrow: Escrow
+    keys: Keys
+
+    @property
+    def taken_at(self) -> datetime:
+        return self.escrow.copy.entry.taken_at
+
+    def describe(self) -> str:
+        passport = self.keys.passport
+        shares = f"{passport['threshold']} of the {passport['shares']} recovery key shares"
+        return f"{self.escrow.location} needs {shares} that were valid at {format_time(self.taken_at.timestamp())}"
+
+
+def list_candidates(stores: Sequence[Store], chosen: ChosenSnapshot, warn: Callable[[str], None]) -> list[Candidate]:
+    """Return the escrow snapshots of the chosen snapshot's cluster, newest first."""
+    candidates = []
+    for escrow in _iter_escrows(stores, warn):
+        try:
+            candidate = Candidate(escrow, read_keys(escrow.copy))
+        except (FileError, SnapshotError) as error:
+            warn(f"Skipped the escrow snapshot {escrow.location}: {error}")
+            continue
+        if _is_escrow_of(candidate, chosen):
+            candidates.append(candidate)
+    return sorted(candidates, key=lambda candidate: candidate.taken_at, reverse=True)
+
+
+def _iter_escrows(stores: Sequence[Store], warn: Callable[[str], None]) -> Iterator[Escrow]:
+    for store in stores:
+        try:
+            yield from list_escrows(store, datetime.now(timezone.utc))
+        except FileError as error:
+            warn(f"Skipped a store, which may have an escrow snapshot. {error}")
+
+
+def _is_escrow_of(candidate: Candidate, chosen: ChosenSnapshot) -> bool:
+    if candidate.keys.passport["seal_type"] != "shamir":
+        return False
+    # In check mode, an old manifest is all that describes the chosen snapshot, and it has no mark.
+    if mark := get_passport(chosen)["cluster_mark"]:
+        return candidate.keys.passport["cluster_mark"] == mark
+    return candidate.escrow.manifest.get("cluster_id") == (chosen.get("manifest") or {}).get("cluster_id")
 
 
 def predict_by_marks(escrow: Manifest) -> Opens:

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
@@ -14,12 +14,11 @@ from typing import Any, NamedTuple
 
 from ...backup.catalog import Copy
 from ...backup.clusters import read_keys
-from ...backup.escrows import Escrow, get_marks, list_escrows, locate_escrow
+from ...backup.escrows import get_marks
 from ...backup.fetch import LATEST, FetchResult, fetch
 from ...backup.restore_tests import describe_damage
-from ...base.errors import FileError, RecoveryError, SnapshotError
+from ...base.errors import RecoveryError, SnapshotError
 from ...base.files import write_json
-from ...base.times import format_time
 from ...snapshot import combination
 from ...snapshot.chosen import ChosenSnapshot, describe_content
 from ...snapshot.keys import Keys
@@ -29,7 +28,7 @@ from ...snapshot.passport import Passport, get_passport
 from ...stores import open_store
 from ...vault.cluster import read_cluster
 from ..engine.context import Context
-from .escrow_choice import Opens, find_newest_opened, find_obstacle, predict_by_marks
+from .escrow_choice import Candidate, Opens, find_newest_opened, find_obstacle, list_candidates, predict_by_marks
 from .preflight_steps import find_snapshot, make_downloads
 from .progress import RestoreRun
 from .requirements import get_seal_type
@@ -38,26 +37,10 @@ _OTHER_ROOT_KEY = "it has another root key than the escrow snapshot, so only its
 _MAX_LISTED = 5
 
 
-class _Candidate(NamedTuple):
-    """An escrow snapshot of the chosen snapshot's cluster."""
-
-    escrow: Escrow
-    keys: Keys
-
-    @property
-    def taken_at(self) -> datetime:
-        return self.escrow.copy.entry.taken_at
-
-    def describe(self) -> str:
-        passport = self.keys.passport
-        shares = f"{passport['threshold']} of the {passport['shares']} recovery key shares"
-        return f"{self.escrow.location} needs {shares} that were valid at {format_time(self.taken_at.timestamp())}"
-
-
 class _Usable(NamedTuple):
     """An escrow snapshot that the operator's key shares unseal."""
 
-    candidate: _Candidate
+    candidate: Candidate
     opens: Opens
 
 
@@ -90,38 +73,12 @@ def _list_escrow_stores(context: Context) -> list[dict[str, Any]]:
         stores = [
             {"type": "filesystem", "path": settings.snapshot if is_directory else os.path.dirname(settings.snapshot)}
         ]
-    return [*map(locate_escrow, stores), *map(settings.add_age_key, settings.escrow_stores)]
+    return settings.list_escrow_stores(stores)
 
 
-def _list_candidates(context: Context) -> list[_Candidate]:
-    """Return the escrow snapshots of the chosen snapshot's cluster, newest first."""
-    candidates = []
-    for escrow in _iter_escrows(context):
-        try:
-            candidate = _Candidate(escrow, read_keys(escrow.copy))
-        except (FileError, SnapshotError) as error:
-            context.warn(f"Skipped the escrow snapshot {escrow.location}: {error}")
-            continue
-        if _is_escrow_of(candidate, context.state["chosen"]):
-            candidates.append(candidate)
-    return sorted(candidates, key=lambda candidate: candidate.taken_at, reverse=True)
-
-
-def _iter_escrows(context: Context) -> Iterator[Escrow]:
-    for options in _list_escrow_stores(context):
-        try:
-            yield from list_escrows(open_store(options), datetime.now(timezone.utc))
-        except FileError as error:
-            context.warn(f"Skipped a store, which may have an escrow snapshot. {error}")
-
-
-def _is_escrow_of(candidate: _Candidate, chosen: ChosenSnapshot) -> bool:
-    if candidate.keys.passport["seal_type"] != "shamir":
-        return False
-    # In check mode, an old manifest is all that describes the chosen snapshot, and it has no mark.
-    if mark := get_passport(chosen)["cluster_mark"]:
-        return candidate.keys.passport["cluster_mark"] == mark
-    return candidate.escrow.manifest.get("cluster_id") == (chosen.get("manifest") or {}).get("cluster_id")
+def _list_candidates(context: Context) -> list[Candidate]:
+    stores = [open_store(options) for options in _list_escrow_stores(context)]
+    return list_candidates(stores, context.state["chosen"], context.warn)
 
 
 def combine(context: Context) -> None:
@@ -146,7 +103,7 @@ def combine(context: Context) -> None:
     )
 
 
-def _unseal(context: Context, candidates: Sequence[_Candidate]) -> list[_Usable]:
+def _unseal(context: Context, candidates: Sequence[Candidate]) -> list[_Usable]:
     """Return the escrow snapshots that the key shares unseal. Raises RecoveryError if there is none."""
     shares = context.settings.shares
     if context.run.check_mode and not shares:
@@ -169,7 +126,7 @@ def _opens_with(root_key: bytes) -> Opens:
     return lambda keys: keys.is_opened_by(root_key)
 
 
-def _assume(candidate: _Candidate) -> _Usable:
+def _assume(candidate: Candidate) -> _Usable:
     manifest = candidate.escrow.manifest
     has_marks = bool(get_marks(manifest)["root_key_mark"])
     return _Usable(candidate, predict_by_marks(manifest) if has_marks else lambda _keys: True)
@@ -223,7 +180,7 @@ def _read_keys(found: FetchResult) -> Keys:
     return Keys.read_file(found.path) if is_local else read_keys(found.copy)
 
 
-def _apply_escrow(context: Context, found: FetchResult, candidate: _Candidate) -> ChosenSnapshot:
+def _apply_escrow(context: Context, found: FetchResult, candidate: Candidate) -> ChosenSnapshot:
     """Return the description of the combined snapshot. Check mode writes no file."""
     chosen, name = found.to_dict(), found.copy.entry.name
     if obstacle := find_obstacle(found.manifest or {}, get_passport(chosen), candidate.keys.passport):

@@ -7,22 +7,28 @@
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
+from ...backup.catalog import Copy
+from ...backup.evidence import read_trials, summarize_found
 from ...backup.fetch import FetchResult, fetch, find
+from ...backup.proven import judge
 from ...base.errors import ConfigError, CustodesError, FileError, RecoveryError
 from ...base.files import explain
 from ...base.module_options import empty_options
 from ...base.paths import make_directory
 from ...base.redaction import hide_url
 from ...base.text import escape_line
+from ...base.times import format_utc
 from ...node.origin_query import query_nodes
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest, known_dependencies
+from ...snapshot.passport import describe_rotation, get_passport
 from ...stores import open_store
 from ...stores.base import Store
 from ...stores.options import STORES_SPEC
@@ -62,6 +68,7 @@ def choose(context: Context) -> None:
         context.warn(warning)
     if found.tampering:
         context.warn(found.tampering)
+    _report_evidence(context, found)
     chosen = context.clean(found.to_dict())
     manifest = chosen.get("manifest") or Manifest()
     context.journal.get(RestoreRun).origin_urls = _list_origin_urls(context, manifest.get("node") or "")
@@ -74,6 +81,20 @@ def choose(context: Context) -> None:
         skipped_snapshots=[one["name"] for one in chosen["rejected"]],
     )
     context.use_manifest()
+
+
+def _report_evidence(context: Context, found: FetchResult) -> None:
+    """The evidence never stops a recovery, because a test can fail for a fault of its own host."""
+    store, snapshot = found.copy.store, summarize_found(found)
+    copies = [Copy(store, entry) for entry in found.copy.listing]
+    trials = [] if found.tampering else read_trials(store, copies)
+    standing = judge(trials, snapshot, time.time())
+    if standing.proof:
+        context.say([f"Proven: a snapshot with the same keys was restored at {format_utc(standing.proven_at)}."])
+    elif failure := standing.describe_failure():
+        context.warn(f"This snapshot is not proven. {failure}")
+    if rotation := describe_rotation(get_passport(found.to_dict())):
+        context.warn(rotation)
 
 
 def _warn_about_prefixes(context: Context) -> None:
