@@ -160,6 +160,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.service_paths import is_exposed
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.choice import require_one_cluster
 
 
 def main() -> None:
@@ -176,6 +177,7 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         found = find(Path(options["path"]), options["candidates"], datetime.now(timezone.utc), options["seal_type"])
+        require_one_cluster(found, options["candidates"])
         for warning in found.warnings:
             module.warn(warning)
         try:

@@ -88,6 +88,7 @@ options:
     description:
       - Whether to accept a snapshot that would otherwise be flagged. Set this option for a single run only, when the
         lower Raft index or key count is expected.
+      - The option also confirms that this cluster has replaced a cluster with the same ID and another name.
     type: bool
     default: false
   recovery_role:

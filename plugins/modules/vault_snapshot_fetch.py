@@ -194,6 +194,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.downlo
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import LATEST, fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.choice import require_one_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 
@@ -224,6 +225,7 @@ def main() -> None:
             module.check_mode,
             options["seal_type"],
         )
+        require_one_cluster(fetched, options["candidates"])
         for store in fetched.unreachable:
             module.warn(f"Skipped a store, which may have a newer snapshot. {store['problem']}")
         for warning in fetched.warnings:

@@ -20,6 +20,7 @@ from ..base.errors import ConfigError, CustodesError, StoreError
 from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
+from ..recovery.restore.choice import require_one_cluster
 from ..snapshot.names import cluster_in_name
 from ..stores import open_store
 from ..stores.base import Store
@@ -87,6 +88,7 @@ def _fetch(stores: Sequence[Store], options: Any) -> Result:
     if (options.dest or "").endswith("/"):
         make_directory(dest)
     fetched = fetch(stores, name, dest, CANDIDATES, datetime.now(timezone.utc))
+    require_one_cluster(fetched, CANDIDATES)
     lines = [f"Skipped {one['name']} in {one['store']}: {one['problem']}" for one in fetched.rejected]
     lines += fetched.ignored
     lines += [f"Warning: {text}" for text in (*(one["problem"] for one in fetched.unreachable), *fetched.warnings)]

@@ -79,7 +79,8 @@ def observe_cluster(
     is_direct = not (connection.kubernetes or connection.resolve or client.uses_proxy)
     return replace(
         cluster,
-        is_local=is_direct and any(map(_is_local, set(urls))),
+        # A proxy does not change where the nodes are.
+        is_local=not connection.kubernetes and any(map(_is_local, set(urls))),
         certificates=_read_certificates(urls, client, cluster.mounts)
         if is_direct
         else [Unknown("The connection uses a proxy or a port forward.")],

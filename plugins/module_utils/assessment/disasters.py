@@ -29,7 +29,7 @@ _LOGIN = "a login that the snapshot contains"
 def lose_node(estate: Estate) -> Verdict:
     """Return the outcome of the loss of any one voter."""
     storage, voters = estate.cluster.storage, estate.cluster.voters
-    if storage in ("file", "inmem"):
+    if storage in ("file", "inmem", "pebbledb"):
         return Verdict(FAILS, ALL, f"The storage '{storage}' allows only one node. {estate.migration}")
     if estate.has_other_storage:
         return Verdict(UNKNOWN, UNKNOWN, f"This depends on the storage '{storage}'. {estate.migration}")
@@ -311,4 +311,5 @@ def _require_latest(estate: Estate, best: Verdict) -> Verdict:
     latest = judge_restore(estate, store)
     if latest.verdict == SURVIVES:
         return best
-    return replace(latest, why=f"{latest.why} Another store has a usable snapshot, which you must select by name.")
+    usable = next(one for one in estate.stores if judge_restore(estate, one).verdict == SURVIVES)
+    return replace(latest, why=f"{latest.why} For a usable snapshot, recover from {usable.label} alone.")

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from ..backup.lineage import Identity, identify_cluster
 from ..backup.proven import Trial
 from ..pki.vault_deadlines import Deadlines
 from ..snapshot.manifest import Manifest
@@ -149,6 +150,11 @@ class Cluster:
     certificates: Sequence[Certificate | Unknown] = ()
     lacks_audit_device: bool | Unknown = False
     pki: Deadlines | Unknown = field(default_factory=Deadlines)
+
+    @property
+    def identity(self) -> Identity:
+        """The facts that set this cluster apart from its copies and from other clusters."""
+        return identify_cluster(self.id, self.name, None if isinstance(self.keys, Unknown) else self.keys)
 
 
 @dataclass(frozen=True)

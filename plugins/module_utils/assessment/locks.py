@@ -12,10 +12,11 @@ from typing import Any, cast
 from ..backup.catalog import isolate_store
 from ..base.errors import FileError, S3Error
 from ..stores.base import Store
+from ..stores.regions import is_aws
 from ..stores.s3_client import Bucket
 from ..stores.sdk import LOCK_MODES, SdkStore
 from .facts import Backups, Lock, Snapshot, Unknown
-from .places import KEY_ARN, is_aws
+from .places import KEY_ARN
 
 Response = Mapping[str, Any]
 

@@ -6,11 +6,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
 from urllib.parse import urlsplit
 
+from ..stores.regions import get_place, is_aws
 from .facts import Backups, Cluster, Regions, Unknown
 
 KEY_ARN = re.compile(r"arn:[\w-]+:kms:(?P<region>[a-z0-9-]+):(?P<account>[0-9]{12}):key/(?P<key>[\w-]+)")
@@ -21,12 +21,6 @@ _GOOGLE_KEY = re.compile(r"projects/[^/]+/locations/(?P<region>[a-z0-9-]+)/.*")
 _AWS_HOST = re.compile(r".*\.(?P<region>[a-z]{2}(?:-[a-z]+)+-\d)\.(?:compute\.|elb\.)?(?:internal|amazonaws\.com)")
 _US_EAST_1_HOST = re.compile(r".*\.(?:ec2\.internal|compute-1\.(?:internal|amazonaws\.com))")
 _LOOPBACK = ("127.0.0.1", "localhost", "::1")
-
-
-def is_aws(options: Mapping[str, Any]) -> bool:
-    """Return whether a store is in Amazon's own S3."""
-    endpoint = options.get("endpoint_url") or "https://s3.amazonaws.com"
-    return options["type"] == "s3" and bool(re.search(r"\.amazonaws\.com(\.cn)?(:\d+)?/?$", endpoint))
 
 
 @dataclass(frozen=True)
@@ -66,7 +60,7 @@ class Places:
         if options["type"] == "gcs" and "endpoint_url" not in options:
             return store.region
         # Every S3 client needs a region. It names a place only if the user has named that of the cluster too.
-        return given if self._named_site else ""
+        return get_place(options, given) if self._named_site else ""
 
     def is_on_a_node(self, store: Backups) -> bool:
         """Return whether a store may be lost with the nodes."""

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from ..backup.lineage import Identity, Relation, identify, relate
 from ..base.times import format_time
 from ..recovery.restore.requirements import Check, Source, check_seal, check_version
-from ..snapshot.passport import Passport, have_other_nodes
+from ..snapshot.passport import Passport
 from ..vault.health import NodeHealth
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
 from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
@@ -66,12 +67,13 @@ def _judge_snapshot(estate: Estate, store: Backups, snapshot: Snapshot, any_age:
 
 def _is_from(snapshot: Snapshot, cluster: Cluster) -> bool | None:
     """Return whether the snapshot is one of this cluster, or None if that is not known."""
-    source = snapshot.manifest.get("cluster_id")
-    if source and cluster.id:
-        return source == cluster.id
-    today = "" if isinstance(cluster.keys, Unknown) else cluster.keys["cluster_mark"]
-    then = snapshot.passport["cluster_mark"]
-    return then == today if then and today else None
+    then, today = _identify(snapshot), cluster.identity
+    is_known = (then.cluster_id and today.cluster_id) or (then.mark and today.mark)
+    return relate(then, today) is not Relation.OTHER if is_known else None
+
+
+def _identify(snapshot: Snapshot) -> Identity:
+    return identify({**snapshot.manifest, "passport": snapshot.passport})
 
 
 def _run_checks(snapshot: Snapshot, cluster: Cluster) -> list[Check]:
@@ -94,8 +96,9 @@ def _find_doubt(snapshot: Snapshot, cluster: Cluster, is_own: bool | None, check
         return replace(today, reason=f"{gap} {today.reason}")
     if not is_own:
         return Unknown("It may be from another cluster.")
-    if not snapshot.manifest and have_other_nodes(snapshot.passport, today):
-        return Unknown("Other nodes have written it, so it may be from a copy of this cluster.")
+    # An escrow snapshot that opens a later snapshot only lends its keys.
+    if not snapshot.opened and relate(_identify(snapshot), cluster.identity) is not Relation.SAME:
+        return Unknown("Its cluster has another name or other nodes, so it may be from a copy of this cluster.")
     if not cluster.version:
         return Unknown("The server does not report its version.")
     for check in checks:

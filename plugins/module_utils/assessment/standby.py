@@ -9,6 +9,7 @@ import math
 from collections.abc import Sequence
 from dataclasses import replace
 
+from ..backup.lineage import identify, relate
 from ..backup.standby import MAX_LAG_SECONDS
 from ..vault.products import OPENBAO
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age, rank
@@ -90,7 +91,8 @@ def _judge_staged(estate: Estate, site: str, staged: Staged | Unknown) -> Verdic
         return Verdict(UNKNOWN, UNKNOWN, f"{site} is a stopped standby. {staged.reason}")
     if not estate.cluster.id:
         return Verdict(UNKNOWN, UNKNOWN, f"{site} is a stopped standby, but the ID of the cluster is not known.")
-    if not staged.name or staged.cluster_id != estate.cluster.id:
+    source = identify({"cluster_id": staged.cluster_id, "name": staged.name})
+    if not (staged.name and staged.cluster_id and relate(source, estate.cluster.identity).is_one_line):
         return Verdict(FAILS, ALL, f"{site} has no staged snapshot of this cluster.", protect)
     age, why = round(estate.now - staged.taken_at), f"{site} has staged {staged.name} on {staged.host}"
     if age < -CLOCK_TOLERANCE:

@@ -19,7 +19,7 @@ from ..backup.escrows import find_best, list_escrows, locate_escrow
 from ..backup.evidence import read_trials
 from ..backup.fetch import LATEST, FetchResult, preview
 from ..backup.inventory import take_inventory
-from ..base.errors import CustodesError, FileError, MixedClustersError, RefusedError, S3Error, SnapshotError
+from ..base.errors import CustodesError, FileError, MixedClustersError, S3Error, SnapshotError
 from ..recovery.engine.settings import Settings
 from ..recovery.restore.choice import choose_in_stores
 from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, predict_by_marks
@@ -152,7 +152,7 @@ def _find_unread(store: Store, now: datetime) -> Unknown | None:
 
 
 def _describe_failure(error: CustodesError) -> Unknown:
-    is_refused = isinstance(error, RefusedError) and isinstance(error, S3Error)
+    is_refused = isinstance(error, S3Error) and error.code == "AccessDenied"
     return Unknown(str(error), "s3:GetObject" if is_refused else "")
 
 

@@ -17,6 +17,7 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.passport import get_passport
 from ..stores.base import StoredSnapshot
 from .catalog import Copy
+from .lineage import Line, identify
 
 MAX_READ = 128
 """Maximum number of manifests that `estimate_generations` reads."""
@@ -26,21 +27,21 @@ _THREADS = 8
 
 
 def read_generations(
-    copies: Iterable[Copy], cluster_id: str | None = None, *, with_flagged: bool = False
+    copies: Iterable[Copy], line: Line | None = None, *, with_flagged: bool = False
 ) -> dict[str | None, list[StoredSnapshot]]:
     """Group the valid snapshots by key generation, newest first. Those with an unreadable manifest are under None.
 
     Args:
         copies: the snapshots. Escrow snapshots and manifests without a passport are left out.
-        cluster_id: consider only the snapshots of this cluster.
+        line: consider only the snapshots of this line.
         with_flagged: include flagged snapshots.
     """
     newest_first = sorted(copies, key=lambda copy: copy.entry.taken_at, reverse=True)
-    return _group(newest_first, dict(enumerate(_read_all(newest_first, cluster_id, with_flagged=with_flagged))))
+    return _group(newest_first, dict(enumerate(_read_all(newest_first, line, with_flagged=with_flagged))))
 
 
 def estimate_generations(
-    copies: Iterable[Copy], cluster_id: str | None, hints: Collection[str] = ()
+    copies: Iterable[Copy], line: Line | None, hints: Collection[str] = ()
 ) -> dict[str | None, list[StoredSnapshot]]:
     """Return the groups of `read_generations` from a sample of the manifests. Never delete a snapshot by this result.
 
@@ -57,7 +58,7 @@ def estimate_generations(
     found: dict[int, str | None] = {}
     gaps: list[tuple[int, int]] = []
     while wanted := wanted[: MAX_READ - len(found)]:
-        found.update(zip(wanted, _read_all([newest_first[number] for number in wanted], cluster_id)))
+        found.update(zip(wanted, _read_all([newest_first[number] for number in wanted], line)))
         gaps = list(zip(sorted(found), sorted(found)[1:]))
         wanted = [(start + end) // 2 for start, end in gaps if end - start > 1 and found[start] != found[end]]
     for start, end in gaps:
@@ -74,7 +75,7 @@ def _group(copies: Sequence[Copy], found: dict[int, str | None]) -> dict[str | N
     return generations
 
 
-def _read_all(copies: Sequence[Copy], cluster_id: str | None, *, with_flagged: bool = False) -> list[str | None]:
+def _read_all(copies: Sequence[Copy], line: Line | None, *, with_flagged: bool = False) -> list[str | None]:
     """Return the generation of each copy: "" if the copy does not count, and None if its manifest is unreadable."""
 
     def read(copy: Copy) -> str | None:
@@ -82,7 +83,7 @@ def _read_all(copies: Sequence[Copy], cluster_id: str | None, *, with_flagged: b
             manifest = (copy.manifest() if copy.entry.has_manifest else None) or {}
         except FileError:
             return None
-        is_other_cluster = cluster_id not in (None, manifest.get("cluster_id"))
+        is_other_cluster = line is not None and not line.relate(identify(manifest)).is_one_line
         return "" if is_other_cluster or (manifest.get("flagged") and not with_flagged) else _get_generation(manifest)
 
     def read_share(start: int) -> list[str | None]:
@@ -106,7 +107,7 @@ def describe_later_rekey(chosen: Copy, manifest: Manifest, copies: Iterable[Copy
     """Return a warning if a later snapshot of the cluster needs different keys than the chosen snapshot, or None."""
     own = _get_generation(manifest)
     newer = [copy for copy in copies if own and copy.entry.taken_at > chosen.entry.taken_at]
-    generations = estimate_generations(newer, manifest.get("cluster_id"))
+    generations = estimate_generations(newer, Line(identify(manifest)))
     before = generations.pop(own, [chosen.entry])[0].taken_at
     changed = [entry.taken_at for name, entries in generations.items() if name for entry in entries]
     after = min((time for time in changed if time > before), default=None)

@@ -29,6 +29,7 @@ from ..base.errors import (
     VaultConfigError,
 )
 from ..base.run_lock import locked
+from ..base.untrusted import sanitize
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest, Origin, build_manifest
 from ..vault import auth
@@ -38,10 +39,12 @@ from ..vault.login_refusals import explaining_denials
 from ..vault.products import replication_problem
 from ..vault.survey import Survey
 from . import metrics, pki_metrics, take
-from .catalog import MAX_CLOCK_SKEW
+from .catalog import MAX_CLOCK_SKEW, MAX_COMPARED
+from .clusters import advise
 from .dependencies import read_dependencies
 from .download import Source
 from .escrow_check import check_escrow
+from .lineage import Identity, Line, Relation, identify, identify_cluster, relate
 from .schedule import describe_load, read_rpo
 from .settings import Settings
 from .state import State, load, save
@@ -209,6 +212,7 @@ class _Run:
         self.state = State()
         self.state_error: NewerFormatError | None = None
         self.healthy_manifest: Manifest | None = None
+        self.line = Line(Identity())
         self.pki_text: str | None = None
         """The PKI metrics. None keeps those of the previous run."""
         self.uploads = [Upload(destination) for destination in settings.destinations]
@@ -253,6 +257,7 @@ class _Run:
         take.scan_destinations(self.uploads, self.started, clean=not check)
         if self.site:
             self.claim = self.site.claim(self.uploads, health.get("cluster_id"))
+        self.line = self._trace(self._expect_identity(health))
         skip_reason = self._get_skip_reason()
         if skip_reason:
             self._skip(skip_reason)
@@ -291,10 +296,52 @@ class _Run:
                 if self.report.ok:
                     own_names = set(self.state.own_snapshots[upload.label])
                     forget = partial(self._forget, upload.label)
-                    cluster_id = source.origin.cluster_id
-                    upload.maintain(partial(upload.prune, self.started, cluster_id, own_names, forget, newest))
-                upload.maintain(partial(upload.report_generations, newest))
+                    upload.maintain(partial(upload.prune, self.started, self.line, own_names, forget, newest))
+                upload.maintain(partial(upload.report_generations, self.line, newest))
         self._check_escrow(snapshot.manifest, previous)
+
+    def _expect_identity(self, health: Mapping[str, Any]) -> Identity:
+        """Only a snapshot shows the nodes. Before the download, assume those of this host's last snapshot."""
+        reported = sanitize(health, {"cluster_id": str, "cluster_name": str})
+        cluster = identify_cluster(reported["cluster_id"], reported["cluster_name"])
+        return replace(cluster, nodes=identify(self.state.last_good or {}).nodes, taken_at=self.started)
+
+    def _list_seen(self) -> list[Identity]:
+        stored = [one.identity for upload in self.uploads for one in upload.sample]
+        return [*stored, identify(self.state.last_good)] if self.state.last_good else stored
+
+    def _trace(self, own: Identity) -> Line:
+        """Return the cluster's line, with the former names that its earlier snapshots record."""
+        seen = self._list_seen()
+        names: list[str] = []
+        for one in seen:
+            relation = relate(own, one)
+            if relation.is_one_line:
+                names += one.former_names
+            if relation is Relation.COPY and self.settings.accept_flagged:
+                names += [one.name, *one.former_names]
+        former_names = sorted(set(names) - {own.name, ""})
+        return Line(replace(own, former_names=tuple(former_names[:MAX_COMPARED])), seen)
+
+    def _record_line(self, manifest: Manifest) -> None:
+        """Add to the manifest the facts that a sample of the store may not show later, and report each copy."""
+        line = self.line
+        if line.own.former_names:
+            manifest["former_names"] = list(line.own.former_names)
+        stored = {entry.name for upload in self.uploads for entry in upload.entries}
+        newest = [line.list_snapshots_of(copy)[-1] for copy in line.copies]
+        copies = {copy.snapshot: copy for copy in newest if copy.snapshot in stored}
+        if copies:
+            manifest["since"] = line.began_at
+        # Any other copy shows in every comparison, and an operator may still confirm it as the predecessor.
+        lookalikes = [name for name, copy in copies.items() if relate(line.own, copy) is Relation.CHANGED]
+        if lookalikes:
+            manifest["copies"] = lookalikes[:MAX_COMPARED]
+        self.report.warnings += [
+            f"{name} has this cluster's ID, but is from a cluster with another name or other nodes. A recovery of the "
+            f"latest snapshot may refuse to choose between the two. {advise(line.own, copy)}"
+            for name, copy in copies.items()
+        ]
 
     def _read_pki(self, leader: VaultClient, manifest: Manifest) -> None:
         if not self.settings.metrics_file:
@@ -350,7 +397,10 @@ class _Run:
             if section not in unneeded
         ]
         origin = replace(origin, dependencies=dependencies, site=self.claim[0], site_generation=self.claim[1])
-        manifest = build_manifest(name, info, origin, taken_at, self._get_flag_reason(info, origin))
+        manifest = build_manifest(name, info, origin, taken_at)
+        self.line = self._trace(identify(manifest))
+        self._record_line(manifest)
+        manifest["flagged"] = self._get_flag_reason(info, origin)
         if self.settings.rpo:
             manifest["rpo_seconds"] = round(self.settings.rpo)
         # A forged manifest in a store can cause a healthy snapshot to be flagged. If the snapshot is healthy compared
@@ -366,11 +416,7 @@ class _Run:
 
     def _get_skip_reason(self) -> str | None:
         """Return the reason to skip the run, if all required destinations have a recent snapshot."""
-        ages = [
-            self.started - _parse_taken_at(upload.last_good) if upload.last_good and upload.problem is None else None
-            for upload in self.uploads
-            if upload.destination.required
-        ]
+        ages = [self._get_age(upload) for upload in self.uploads if upload.destination.required]
         limit = timedelta(seconds=self.settings.min_interval)
         recent_ages = [age for age in ages if age is not None and timedelta(0) <= age < limit]
         if not ages or len(recent_ages) < len(ages):
@@ -380,12 +426,19 @@ class _Run:
             "old"
         )
 
+    def _get_age(self, upload: Upload) -> timedelta | None:
+        """Return the age of this cluster's newest valid snapshot in a destination, if it is known."""
+        last = upload.find_last_good(self.line)
+        if upload.problem or not last or self.line.relate(identify(last)) is not Relation.SAME:
+            return None
+        return self.started - _parse_taken_at(last)
+
     def _get_flag_reason(self, info: SnapshotInfo, origin: Origin) -> str | None:
         last_manifest = self._find_last_valid_manifest()
         reason = get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
         # The newest manifest may be forged to hide a loss of data. Also compare with the other reliable sources.
-        required = [upload for upload in self.uploads if upload.destination.required]
-        past = [one.last_good for one in required if _parse_taken_at(one.last_good) <= self.started + MAX_CLOCK_SKEW]
+        required = [upload.find_last_good(self.line) for upload in self.uploads if upload.destination.required]
+        past = [one for one in required if _parse_taken_at(one) <= self.started + MAX_CLOCK_SKEW]
         for other in (self.state.last_good, *past):
             reason = reason or get_flag_reason(info, origin, other, self.settings.max_key_loss_percent)
         if self._is_uncompared():
@@ -411,7 +464,7 @@ class _Run:
 
     def _find_last_valid_manifest(self) -> Manifest | None:
         """Return the newest valid manifest found in any destination or in the local state file."""
-        candidates = (*(upload.last_good for upload in self.uploads), self.state.last_good)
+        candidates = (*(upload.find_last_good(self.line) for upload in self.uploads), self.state.last_good)
         # If this host's snapshot is flagged, the store may be right. The next snapshot must then be flagged too.
         manifests = [manifest for manifest in candidates if manifest and not manifest.get("flagged")]
         past_manifests = [

@@ -44,7 +44,7 @@ class Identity:
         name: the cluster's name, as it appears in a file name.
         nodes: the Raft ID and the address of each node.
         job: the file name without its time. It replaces `name` for the snapshots of other tools.
-        former_names, copies: see docs/reference/snapshot-manifest.md.
+        since, former_names, copies: see docs/reference/snapshot-manifest.md.
     """
 
     cluster_id: str = ""
@@ -56,31 +56,52 @@ class Identity:
     site_generation: int = 0
     snapshot: str = ""
     taken_at: datetime = UNKNOWN_TIME
+    since: int = 0
     index: int = 0
     former_names: tuple[str, ...] = ()
     copies: tuple[str, ...] = ()
+
+    @property
+    def began_at(self) -> int:
+        """The Unix time of the source's first known snapshot, which retention may have deleted."""
+        return self.since or int(self.taken_at.timestamp())
 
 
 def identify(manifest: Manifest) -> Identity:
     """Return the source of a snapshot. The public part of an encrypted manifest shows the name, but not the nodes."""
     passport, snapshot = get_passport(manifest), manifest.get("name") or ""
-    name_in_file, nodes = cluster_in_name(snapshot) or "", passport["nodes"]
-    if manifest.get("escrow_of"):
-        # An ephemeral node has written this snapshot.
-        name_in_file, nodes = name_in_file.removesuffix("-escrow"), []
+    cluster_id, mark = manifest.get("cluster_id") or "", passport["cluster_mark"]
+    if escrow_of := manifest.get("escrow_of"):
+        # The other fields describe the ephemeral node that has written this snapshot.
+        source = sanitize(escrow_of, {"cluster_name": str, "former_names": [str]})
+        return Identity(cluster_id, mark, source["cluster_name"], former_names=tuple(source["former_names"]))
+    name = manifest.get("cluster_name", _get_name_in_file(snapshot))
     return Identity(
-        cluster_id=manifest.get("cluster_id") or "",
-        mark=passport["cluster_mark"],
-        name=format_cluster(manifest.get("cluster_name", name_in_file) or ""),
-        nodes=frozenset(nodes),
+        cluster_id=cluster_id,
+        mark=mark,
+        name=format_cluster(name or ""),
+        nodes=frozenset(passport["nodes"]),
         site=manifest.get("site") or "",
         site_generation=manifest.get("site_generation") or 0,
         snapshot=snapshot,
         taken_at=get_time(manifest),
+        since=sanitize(manifest.get("since"), int),
         index=manifest.get("index") or 0,
         former_names=tuple(sanitize(manifest.get("former_names"), [str])),
         copies=tuple(sanitize(manifest.get("copies"), [str])),
     )
+
+
+def _get_name_in_file(snapshot: str) -> str | None:
+    name = cluster_in_name(snapshot)
+    # This is the file name for a cluster that does not report its name.
+    return None if name == "vault" else name
+
+
+def describe_source(manifest: Manifest) -> dict[str, object]:
+    """Return the fields of ``escrow_of`` from which `identify` reads the source of an escrow snapshot."""
+    source = identify(manifest)
+    return {"cluster_name": source.name, "former_names": list(source.former_names)}
 
 
 def identify_cluster(cluster_id: str | None, name: str | None, passport: Passport | None = None) -> Identity:
@@ -125,10 +146,11 @@ class Line:
         copies: the items of `seen` that are from a copy of the cluster, or from the cluster that it is a copy of.
     """
 
-    def __init__(self, own: Identity, seen: Sequence[Identity]) -> None:
+    def __init__(self, own: Identity, seen: Sequence[Identity] = ()) -> None:
         self.own = own
         self._same = [own, *(one for one in seen if relate(own, one) is Relation.SAME)]
         self._others = [one for one in seen if one not in self._same]
+        self.began_at = min(one.began_at for one in self._same)
         self.copies = [one for one in self._others if self._is_copy(one)]
 
     def relate(self, other: Identity) -> Relation:
@@ -150,8 +172,7 @@ class Line:
 
     def began_before(self, other: Identity) -> bool:
         """Return whether this cluster has stored a snapshot before the source of `other` did."""
-        first = self.list_snapshots_of(other)[0]
-        return any(one.taken_at < first.taken_at for one in self._same)
+        return all(self.began_at < one.began_at for one in self.list_snapshots_of(other))
 
     def _is_copy(self, other: Identity) -> bool:
         relation = relate(self.own, other)

@@ -18,6 +18,7 @@ from ..snapshot.names import UNKNOWN_TIME, cluster_in_name
 from ..stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, get_restore_test_name
 from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, affects_one_item, get_time, may_affect_one_item
 from .generations import read_generations
+from .lineage import Line, Relation, identify
 from .retention import Retention, select_for_deletion
 
 MAX_FAILED_DELETIONS = 3
@@ -38,15 +39,15 @@ def select_expired(
     entries: Sequence[StoredSnapshot],
     now: datetime,
     rule: Retention,
-    cluster_id: str | None,
+    line: Line,
     own_names: Collection[str],
     on_skip: Callable[[Copy, str], None],
     newest: Collection[str] = (),
 ) -> list[StoredSnapshot]:
     """Return the snapshots to delete, oldest first.
 
-    Only a snapshot whose manifest has this cluster's ID counts or is deleted. If a manifest is lost, damaged or has no
-    ID, the snapshot is deleted only if this host remembers that it took it.
+    Only a snapshot of this cluster's line counts or is deleted. If a manifest is lost, damaged or has no ID, the
+    snapshot is deleted only if this host remembers that it took it.
 
     Anyone who can write to the store can add files that look like valid snapshots. The rules are therefore applied
     twice: first counting all valid snapshots, then counting only those that this host took. A snapshot is deleted only
@@ -56,7 +57,6 @@ def select_expired(
 
     Args:
         entries: all snapshots in the store, newest first.
-        cluster_id: ID of the cluster, which a restore preserves.
         own_names: names of the valid snapshots that this host took, including the new one.
         on_skip: function that receives each copy with an unreadable manifest, and the reason.
         newest: name of this host's newest snapshot of each key generation, from its state. Manifests may be forged.
@@ -66,6 +66,7 @@ def select_expired(
     """
     # A snapshot is compared with its predecessors, which would be read many times.
     store = cast("Store", SimpleNamespace(label=store.label, read_manifest=lru_cache(64)(store.read_manifest)))
+    entries = [entry for entry in entries if not line.is_named_like_copy(entry.name)]
     protected = {entry for entry in entries if rule.keep_key_generations and entry.name in newest}
     failures: set[StoredSnapshot] = set()
     uncounted: list[StoredSnapshot] = []
@@ -73,8 +74,10 @@ def select_expired(
     other_clusters: set[str | None] = set()
 
     def is_own(entry: StoredSnapshot, manifest: Manifest | None) -> bool:
-        recorded = (manifest or {}).get("cluster_id")
-        return recorded == cluster_id if recorded else entry.name in own_names
+        source = identify(manifest or {})
+        if not source.cluster_id:
+            return entry.name in own_names
+        return bool(line.own.cluster_id) and line.relate(source).is_one_line
 
     def skip(copy: Copy, error: FileError) -> None:
         if not may_affect_one_item(error):
@@ -99,7 +102,7 @@ def select_expired(
             failures.clear()
             if manifest is not None and not manifest.get("flagged") and is_own(entry, manifest):
                 return True
-            if cluster not in own_clusters and (manifest or {}).get("cluster_id") not in (None, cluster_id):
+            if cluster not in own_clusters and line.relate(identify(manifest or {})) is Relation.OTHER:
                 other_clusters.add(cluster)
         uncounted.append(entry)
         return False
@@ -124,7 +127,7 @@ def select_expired(
     candidates = [entry for entry in expired if entry in confirmed and entry not in protected]
     deletable = _examine(candidates, own_names, now, may_delete)
     if rule.keep_key_generations and deletable:
-        deletable -= _find_last_of_generations(store, entries, deletable, own_names)
+        deletable -= _find_last_of_generations(store, entries, deletable, own_names, line)
     return [entry for entry in candidates if entry in deletable]
 
 
@@ -148,7 +151,11 @@ def _examine(
 
 
 def _find_last_of_generations(
-    store: Store, entries: Sequence[StoredSnapshot], deletable: set[StoredSnapshot], own_names: Collection[str]
+    store: Store,
+    entries: Sequence[StoredSnapshot],
+    deletable: set[StoredSnapshot],
+    own_names: Collection[str],
+    line: Line,
 ) -> set[StoredSnapshot]:
     """Return the snapshots for which no newer one of the same key generation is found, in the store or of this host.
 
@@ -158,7 +165,7 @@ def _find_last_of_generations(
     for listing in (entries, [entry for entry in entries if entry.name in own_names]):
         sample.update(newer for newer, entry in zip(listing, listing[1:]) if entry in deletable)
     copies = [Copy(store, entry) for entry in entries if entry in sample]
-    generations = read_generations(copies)
+    generations = read_generations(copies, line)
     protected = set(generations.pop(None, ()))
     for snapshots in generations.values():
         protected.update([snapshots[0], *[entry for entry in snapshots if entry.name in own_names][:1]])

@@ -6,10 +6,10 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime
-from itertools import islice
+from itertools import chain, islice
 from pathlib import Path
 
 from ..base.errors import FileError, SnapshotError
@@ -21,7 +21,9 @@ from ..stores.encrypted import FIELD
 from ..stores.filesystem import FilesystemStore
 from ..stores.options import parse_stores
 from .catalog import Copy, isolate_store, iter_valid_copies, list_store, sort_newest_first
+from .clusters import Neighbors, Seen, advise, describe_rivals
 from .fetch import fetch
+from .lineage import Identity, Relation, identify, relate
 from .restore_tests import describe_damage, read_restore_test
 from .take import ABANDONED_AGE
 
@@ -70,10 +72,12 @@ def stage_newest(sources: Sequence[tuple[Store, bool]], directory: str, now: dat
         warnings.append(f"Skipped {copy.entry.name} in {copy.store.label}: {reason}")
 
     # An escrow snapshot has another seal than the standby.
-    valid = (one for one in iter_valid_copies(copies, now, warn) if not one[1].get("escrow_of"))
+    valid = (Seen.of(*one) for one in iter_valid_copies(copies, now, warn) if not one[1].get("escrow_of"))
+    stored = sort_newest_first(copies[len(staged) :], now)
+    own = _iter_own(valid, stored, staged, problems.append)
     failures: list[str] = []
     failed_name = None
-    for copy, manifest in islice(valid, CANDIDATES * len(sources)):
+    for copy, manifest, identity in islice(own, CANDIDATES * len(sources)):
         if copy not in staged:
             try:
                 _download(copy, manifest, stage, now)
@@ -81,13 +85,34 @@ def stage_newest(sources: Sequence[tuple[Store, bool]], directory: str, now: dat
                 failures.append(f"Cannot stage {copy.entry.name} from {copy.store.label}: {error}")
                 failed_name = failed_name or copy.entry.name
                 continue
-        _prune(stage, [copy, *list_staged(directory, now)])
+        _prune(stage, [copy, *_list_same(list_staged(directory, now), identity)])
         # Another store has made up for a damaged copy only if it had the same snapshot.
         (warnings if failed_name == copy.entry.name else problems).extend(failures)
         return problems, warnings
     labels = ", ".join(store.label for store, _is_required in sources)
     advice = f"There is no valid snapshot in {labels}. Both sites need a common destination, such as a bucket."
     return [*problems, *failures] or [advice], warnings
+
+
+def _iter_own(
+    valid: Iterator[Seen], copies: Sequence[Copy], staged: Sequence[Copy], report: Callable[[str], None]
+) -> Iterator[Seen]:
+    """Yield the valid snapshots. If two clusters share the stores, report that, and yield only the standby's own."""
+    newest = next(valid, None)
+    if newest is None:
+        return
+    snapshots = chain([newest], valid)
+    rival = None if newest.copy in staged else Neighbors(newest, copies, CANDIDATES).find_rival()
+    if rival is None:
+        yield from snapshots
+        return
+    report(f"{describe_rivals(newest, rival)} {advise(newest.identity, rival.identity)}")
+    # Only a cluster with a standby records a site. Otherwise, stay with the cluster that was staged before.
+    anchors = [one.identity for one in (newest, rival) if one.identity.site]
+    if len(anchors) != 1:
+        anchors = [identify(copy.manifest() or {}) for copy in staged[:1]]
+    for anchor in anchors:
+        yield from (one for one in snapshots if relate(anchor, one.identity) is Relation.SAME)
 
 
 def _download(copy: Copy, manifest: Manifest, stage: FilesystemStore, now: datetime) -> None:
@@ -115,6 +140,11 @@ def _download(copy: Copy, manifest: Manifest, stage: FilesystemStore, now: datet
 def _read(copy: Copy) -> Iterable[bytes]:
     with isolate_store(copy.store), copy.store.reader(copy.entry.name) as chunks:
         yield from limit_size(chunks, copy.entry.name, copy.entry.size)
+
+
+def _list_same(staged: Sequence[Copy], own: Identity) -> list[Copy]:
+    """A failover chooses among the staged snapshots, so they must have one source."""
+    return [copy for copy in staged if relate(own, identify(copy.manifest() or {})) is Relation.SAME]
 
 
 def _prune(stage: FilesystemStore, best_first: Sequence[Copy]) -> None:

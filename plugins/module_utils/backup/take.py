@@ -29,8 +29,10 @@ from ..snapshot.passport import get_passport
 from ..stores.base import Store, StoredSnapshot
 from ..stores.encrypted import EncryptedStore
 from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
+from .clusters import Seen, read_sample
 from .download import Source, file_name
 from .generations import describe_previous, estimate_generations
+from .lineage import Line, Relation, identify
 from .pruning import delete_snapshots, select_expired
 from .settings import Destination
 
@@ -54,6 +56,9 @@ Many proxies and load balancers close a connection that is idle for 60 seconds.
 
 MAX_SKIP_WARNINGS = 10
 """Maximum number of warnings about invalid snapshots in one destination."""
+
+SAMPLE_DEPTH = 3
+"""Number of the newest manifests that show which clusters write to a destination. Uploads can finish out of order."""
 
 ABANDONED_AGE = timedelta(days=1)
 """Incomplete files older than this were left by a killed run."""
@@ -132,6 +137,7 @@ class Upload:
         kept: number of snapshots in the destination, or None if unknown.
         pruned: names of the snapshots that this run deleted.
         prune_problem: reason why old snapshots could not be deleted.
+        sample: see `read_sample`.
         previous_generations: retained snapshots that need different keys than the newest snapshot, by generation.
     """
 
@@ -149,6 +155,7 @@ class Upload:
         self.previous_generations: list[list[StoredSnapshot]] = []
         self.entries: list[StoredSnapshot] = []
         self.last_good: Manifest | None = None
+        self.sample: list[Seen] = []
         self.has_lost_manifests = False
         self.unexpected_error: Exception | None = None
         self._queue: queue.Queue[bytes | None] = queue.Queue(MAX_QUEUED_CHUNKS)
@@ -184,6 +191,7 @@ class Upload:
             valid_copies = iter_valid_copies(copies, now, self._warn_skipped)
             self.last_good = next((manifest for _copy, manifest in valid_copies), None)
             self.has_lost_manifests &= self.last_good is None
+            self.sample = read_sample([copy for copy in copies if copy.entry.has_manifest], SAMPLE_DEPTH)
         except FileError as error:
             # If only the manifests fail, the upload shows whether the store works.
             if not (self.entries and hasattr(error, "status")):
@@ -206,6 +214,13 @@ class Upload:
                 "them. These snapshots are never deleted automatically. Correct the clock, and delete the misdated "
                 "snapshots manually."
             )
+
+    def find_last_good(self, line: Line) -> Manifest | None:
+        """Return the newest valid manifest that is not from a copy of the cluster."""
+        if self.last_good is None:
+            return None
+        valid = [self.last_good, *(one.manifest for one in self.sample if not one.manifest.get("flagged"))]
+        return next((one for one in valid if line.relate(identify(one)) is not Relation.COPY), None)
 
     def start(self, name: str, read_back: bool) -> None:
         """Start the thread that stores the snapshot."""
@@ -270,7 +285,7 @@ class Upload:
     def prune(
         self,
         now: datetime,
-        cluster_id: str | None,
+        line: Line,
         own_names: Collection[str],
         forget: Callable[..., None] | None = None,
         newest: Collection[str] = (),
@@ -284,7 +299,7 @@ class Upload:
                     raise StoreError("its listing lacks the new snapshot, so a recovery cannot find it either.")
                 if rule := self.destination.retention:
                     expired = select_expired(
-                        self.store, self.entries, now, rule, cluster_id, own_names, self._warn_skipped, newest
+                        self.store, self.entries, now, rule, line, own_names, self._warn_skipped, newest
                     )
                     self._warn_orphans(now, rule.max_age_days, expired)
                     if forget:
@@ -296,10 +311,10 @@ class Upload:
             self.prune_problem = str(error)
             self.warnings.append(f"Cannot delete old snapshots from {self.label}: {error}")
 
-    def report_generations(self, newest: Collection[str] = ()) -> None:
+    def report_generations(self, line: Line, newest: Collection[str] = ()) -> None:
         """Warn about retained snapshots that need previous keys. For `newest`, see `select_expired`."""
         current = get_passport(self._manifest)["key_generation"]
-        generations = estimate_generations(self._list_copies() if current else (), self._manifest["cluster_id"], newest)
+        generations = estimate_generations(self._list_copies() if current else (), line, newest)
         self.previous_generations = [entries for name, entries in generations.items() if name not in (None, current)]
         self.warnings += [describe_previous(entries, self.label) for entries in self.previous_generations]
         if unknown := generations.get(None):

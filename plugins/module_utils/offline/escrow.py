@@ -24,6 +24,7 @@ from ..backup.catalog import Copy, isolate_store, list_store, may_affect_one_ite
 from ..backup.description import describe
 from ..backup.download import file_name
 from ..backup.escrows import MARKS
+from ..backup.lineage import describe_source
 from ..backup.take import verify_copy
 from ..base.errors import CustodesError, EscrowError, FileError, SnapshotError
 from ..base.files import new_file
@@ -304,6 +305,7 @@ def _check_audit_paths(source: ChosenSnapshot, extra_config: str) -> None:
 def _create(nodes: _Nodes, stores: Sequence[Store], failures: list[CustodesError]) -> dict[str, Any]:
     request, source, steps = nodes.request, nodes.source, Steps()
     marks = {name: value for name, value in get_passport(source).items() if name in MARKS}
+    names = describe_source(source["manifest"] or {})
     with temporary_directory(request.work_directory) as directory:
         escrow_file = directory / "escrow.snap"
         with nodes.open(directory / "kms", nodes.kms_seal) as node:
@@ -329,7 +331,7 @@ def _create(nodes: _Nodes, stores: Sequence[Store], failures: list[CustodesError
                 "name": file_name(Origin(f"{manifest['cluster_name'] or 'vault'}-escrow"), taken_at),
                 "taken_at": taken_at.isoformat(timespec="seconds"),
                 "node": None,
-                "escrow_of": {"sha256": source["sha256"], "index": source["index"], **marks},
+                "escrow_of": {"sha256": source["sha256"], "index": source["index"], **marks, **names},
             }
             check_fields(manifest, str(manifest["name"]))
             for store in stores:

@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Any
 
 from ..backup.fetch import FetchResult
+from ..backup.lineage import Relation, identify, identify_cluster, relate
 from ..base.errors import CustodesError, SecretsError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.text import escape_line
@@ -134,11 +135,17 @@ def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_clu
 
     def check(snapshot: FetchResult) -> None:
         facts.update({key: snapshot.to_dict()[key] for key in ("name", "store", "taken_at", "sha256", "rejected")})
-        origin = (snapshot.manifest or {}).get("cluster_id")
-        if origin and cluster["id"] and origin != cluster["id"] and not allow_other_cluster:
+        origin = identify(snapshot.manifest or {})
+        relation = relate(origin, identify_cluster(cluster["id"], cluster["name"]))
+        if relation is Relation.OTHER and not allow_other_cluster:
             raise SecretsError(
-                f"Cannot compare {facts['name']}: it is from the cluster {origin}, but the live cluster is "
+                f"Cannot compare {facts['name']}: it is from the cluster {origin.cluster_id}, but the live cluster is "
                 f"{cluster['id']}. Nothing was changed. Check the address and the store, or set allow_other_cluster."
+            )
+        if relation is Relation.COPY:
+            snapshot.warnings.append(
+                f"{facts['name']} is from {origin.name}, but the live cluster is named {cluster['name']}. Check that "
+                "it is not from a copy before you restore a secret."
             )
         facts["warnings"] = [*snapshot.warnings, *snapshot.ignored]
 

@@ -14,6 +14,7 @@ from typing import Any, cast
 from ..base.errors import ProtectionError, RefusedError, S3Error, StoreError
 from ..stores import open_store
 from ..stores.credentials import has_credentials
+from ..stores.regions import is_aws
 from ..stores.s3_client import Bucket
 from ..stores.sdk import SdkStore
 from .storage import Options, get_label
@@ -51,7 +52,7 @@ def prepare_bucket(store: Options, seal_key: str, installed: Sequence[Options], 
             "escrow snapshots. Set another key."
         )
     region, default_key = _read_settings(store)
-    if region and not installed:
+    if region and not installed and _needs_region(store, region):
         store = {"region": region, **store}
     may_be_seal_key = _may_be_same_key(default_key or "", seal_key)
     # This comes before the test, because the policy may be the remedy for a refusal.
@@ -88,6 +89,11 @@ def _differs(store: Options, installed: Options) -> bool:
 def _open_bucket(store: Options) -> Bucket:
     # A service without a KMS refuses encryption with HTTP 500, which a retry would only repeat.
     return Bucket({**store, "retries": 0, "timeout": 10})
+
+
+def _needs_region(store: Options, reported: str) -> bool:
+    """Outside of AWS, the option is the user's name for a site. Add it only if the controller signs with it."""
+    return is_aws(store) or reported == _open_bucket(store).signing_region
 
 
 def _read_settings(store: Options) -> tuple[str, str | None]:

@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 from ..assessment.cluster import read_present_keys
 from ..backup.escrows import Escrow, Fit, find_best, list_escrows, locate_escrow
 from ..backup.history import EMPTY, History, judge_newest, read_history
+from ..backup.lineage import Relation, identify, identify_cluster, relate
 from ..backup.proven import Standing
 from ..backup.schedule import read_rpo
 from ..base.errors import CustodesError, ProtectionError, VaultAuthError, VaultPermissionError
@@ -202,7 +203,7 @@ def observe_protection(
         logins=logins,
         missing_roles=[role for role in roles if role not in logins],
         logins_since=max(time or 0 for time in times.values()),
-        history=_read_history(site, cluster, stores[0]),
+        history=_read_history(site, cluster, stores[0], has_kit=bool(kit)),
         escrow=None if cluster.is_shamir else _find_escrow(reader, cluster, escrow_stores),
         lacks_canary=RECOVERY in logins and not site.check_mode and _lacks_canary(reader.admin, logins[RECOVERY]),
     )
@@ -220,14 +221,14 @@ def _lacks_canary(admin: VaultClient, login: access.Login) -> bool:
     return False
 
 
-def _read_history(site: Site, cluster: Cluster, store: Options) -> History | None:
+def _read_history(site: Site, cluster: Cluster, store: Options, *, has_kit: bool) -> History | None:
     found: list[History] = []
     if store["type"] == "filesystem":
         found = [host.facts["directories"].get(store["path"], EMPTY) for host in site.agents]
     else:
         with suppress(CustodesError):
             found = [read_history(open_store(store))]
-    if any(one["cluster_id"] not in ("", cluster.health.cluster_id) for one in found):
+    if any(_relate(one, cluster) is Relation.OTHER for one in found):
         raise ProtectionError(
             f"The newest snapshot in {storage.get_label(store)} belongs to another cluster, so a recovery could "
             "restore the wrong one. If this cluster is a replacement, recover it. Otherwise, use another prefix."
@@ -235,7 +236,19 @@ def _read_history(site: Site, cluster: Cluster, store: Options) -> History | Non
     if not found:
         return None
     newest = max(found, key=lambda one: one["newest_at"])
+    # The original cluster and its successor have the kit, and must be able to repair their backups.
+    if not has_kit and _relate(newest, cluster) is Relation.COPY:
+        raise ProtectionError(
+            f"The newest snapshot in {storage.get_label(store)}, {newest['newest']}, has this cluster's ID, but this "
+            f"cluster is named {cluster.health.cluster_name}. If one is a copy of the other, use another prefix. If "
+            "this cluster has replaced that one, run this with its recovery kit, or set its cluster_name on the nodes."
+        )
     return {**newest, "trials": [trial for one in found for trial in one["trials"]]}
+
+
+def _relate(history: History, cluster: Cluster) -> Relation:
+    source = identify({"cluster_id": history["cluster_id"], "name": history["newest"]})
+    return relate(source, identify_cluster(cluster.health.cluster_id, cluster.health.cluster_name))
 
 
 def _find_escrow(reader: Reader, cluster: Cluster, stores: Sequence[Options]) -> Fit | None:

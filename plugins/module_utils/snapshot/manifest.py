@@ -82,6 +82,7 @@ class Manifest(TypedDict, total=False):
     escrow_of: dict[str, object] | None
     former_names: object
     copies: object
+    since: object
     recipients: object
     age: str
 

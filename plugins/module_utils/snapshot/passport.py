@@ -190,11 +190,6 @@ def get_passport(source: Mapping[str, object]) -> Passport:
     return passport
 
 
-def have_other_nodes(one: Passport, other: Passport) -> bool:
-    """Return whether two snapshots share no node. Nothing else sets a restored copy apart from its source cluster."""
-    return bool(one["nodes"] and other["nodes"]) and set(one["nodes"]).isdisjoint(other["nodes"])
-
-
 def describe_rotation(passport: Passport) -> str:
     """Return a warning if the seal key was rotated, and the snapshot still needs the previous one. Otherwise ""."""
     if not passport["newer_key_id"]:

@@ -312,6 +312,11 @@ class Bucket:
         self._retries: int = options.get("retries", RETRIES)
         self._client = client or make_client(options, options.get("timeout", TIMEOUT), self._retries)
 
+    @property
+    def signing_region(self) -> str:
+        """The region from the options, from the environment, or botocore's default."""
+        return str(self._client.meta.region_name)
+
     def without_retries(self) -> Bucket:
         """Return the same bucket with a short timeout and without retries."""
         return Bucket(self.options, make_client(self.options, timeout=10, retries=0))

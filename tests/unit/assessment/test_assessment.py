@@ -154,6 +154,11 @@ def test_the_manifest_shows_a_rotated_seal_key_of_a_large_cluster():
     assert {row(name, stores=stores)["verdict"] for name in NEED_SNAPSHOTS} == {"unknown"}
 
 
+def test_the_escrow_folder_is_named_if_only_its_snapshot_is_usable():
+    folder = replace(ESCROW, label=f"{STORE.label}/escrow", snapshot=replace(ESCROWED, taken_at=NOW))
+    assert folder.label in row("cluster_lost", stores=[*snapshot(doubt=DENIED), folder])["why"]
+
+
 def test_each_row_has_its_keys_and_its_proof():
     result = assess(stores=[*store(trials=[tried(HOUR, passed=["restore"])]), ESCROW])
     rows = {one["id"]: one for one in result["disasters"]}
@@ -242,6 +247,10 @@ def test_a_protected_cluster_survives_everything():
         ("node_lost", {"voters": Voters(list("abcd"), ["d"])}, "fails", "none"),
         ("node_lost", {"voters": Voters(list("abcde"), ["e"])}, "survives", "none"),
         ("node_lost", {"voters": DENIED}, "unknown", "unknown"),
+        ("node_lost", {"storage": "pebbledb"}, "fails", "all"),
+        ("site_lost", {"stores": store(options={**OWN_SERVER, "region": "us-east-1"})}, "unknown", "unknown"),
+        ("cluster_lost", {"stores": snapshot(manifest={**MANIFEST, "cluster_name": "staging"})}, "unknown", "unknown"),
+        ("cluster_lost", {"stores": snapshot(passport={**KEYS, "nodes": ["x"]})}, "unknown", "unknown"),
         ("node_lost", {"storage": "file"}, "fails", "all"),
         ("node_lost", {"storage": "consul"}, "unknown", "unknown"),
         *((name, {"stores": []}, "unknown", "unknown") for name in (*NEED_SNAPSHOTS, "seal_key_lost", "no_login")),

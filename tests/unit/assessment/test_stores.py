@@ -10,6 +10,7 @@ from datetime import datetime, timezone
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import locks as assessment_locks
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import stores as assessment_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.cluster import observe_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import (
     Backups,
     Lock,
@@ -17,11 +18,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fa
     Unknown,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import judge
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error, S3RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, write_manifest
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from lab import archives
 from unit.assessment.test_assessment import BUCKET, CLUSTER, KEY, NOW, OWN_SERVER
+from unit.closed_port import CLOSED
 
 
 def observe(directory):
@@ -43,6 +48,21 @@ def own(directory, age, cluster_id="ours", test=None):
         result = {"result": test, "sha256": manifest["sha256"], "tested_at": taken_at.isoformat(), "problem": "x"}
         file.with_suffix(".restore-test.snap.json").write_text(json.dumps(result))
     return file
+
+
+@pytest.mark.parametrize(("code", "permission"), [("InvalidObjectState", ""), ("AccessDenied", "s3:GetObject")])
+def test_an_archived_snapshot_is_no_missing_permission(tmp_path, monkeypatch, code, permission):
+    def refuse(*_arguments):
+        raise S3RefusedError("simulated", code, 403)
+
+    own(tmp_path, 60)
+    monkeypatch.setattr(FilesystemStore, "reader", refuse)
+    assert observe(tmp_path) == Unknown("simulated", permission)
+
+
+def test_a_proxy_does_not_hide_that_this_machine_is_a_node(monkeypatch):
+    monkeypatch.setattr(VaultClient, "uses_proxy", True)
+    assert observe_cluster(Connection(f"https://{CLOSED}", retries=0), {}, {}, needs_keys=False).is_local
 
 
 def flip(file):

@@ -42,7 +42,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 from botocore.exceptions import ClientError, HTTPClientError
 from unit.backup.test_fetch import DAY, add
-from unit.backup.world import CLUSTER_ID, NOW, MemoryStore
+from unit.backup.world import LINE, NOW, MemoryStore
 
 INFO = Mock(index=1, term=1, size=1, sha256="0", key_counts={}, passport={})
 
@@ -181,7 +181,7 @@ def test_flag_does_not_remove_the_protection_of_an_own_key_generation() -> None:
         for days, generation, flag in [(9, "old", None), (8, "old", "forged"), (7, "new", None), (1, "new", None)]
     ]
     upload = take.Upload(Destination(store, retention=Retention(0, 1, keep_key_generations=True)))
-    upload.prune(NOW, CLUSTER_ID, names)
+    upload.prune(NOW, LINE, names)
     assert upload.pruned == [names[2]]
 
 

@@ -22,7 +22,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from lab import archives
 from unit.backup.test_job import DAY, serve, world  # noqa: F401 - fixture
-from unit.backup.world import CLUSTER_ID, NOW, MemoryStore
+from unit.backup.world import LINE, NOW, MemoryStore
 
 QUARTER = timedelta(minutes=15)
 TIERS = {"max_age_days": 1, "min_count": 7, "hourly": 24, "daily": 7}
@@ -41,7 +41,7 @@ class CountingStore(MemoryStore):
 
 def select(store, own_names=(), now=NOW, **rule):
     entries = store.list_snapshots()
-    found = pruning.select_expired(store, entries, now, Retention(**rule), CLUSTER_ID, own_names, lambda *_: None)
+    found = pruning.select_expired(store, entries, now, Retention(**rule), LINE, own_names, lambda *_: None)
     return {entry.name for entry in found}
 
 
@@ -136,6 +136,6 @@ def test_a_sample_finds_the_exact_limits_of_generations():
         key = "brief" if 100 <= number < 103 else "old" if number > 5000 else "short" if number == 5000 else "new"
         store.manifests[name]["passport"] = {"key_generation": key}
     copies = list_store(store)
-    estimate = estimate_generations(copies, CLUSTER_ID, [store.names[100]])
+    estimate = estimate_generations(copies, LINE, [store.names[100]])
     assert len(store.reads) <= MAX_READ
-    assert estimate == read_generations(copies, CLUSTER_ID)
+    assert estimate == read_generations(copies, LINE)

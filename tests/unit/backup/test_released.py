@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup import
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.evidence import read_trials
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch as fetch_snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.lineage import Identity, Line
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.pruning import select_expired
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
@@ -106,7 +107,9 @@ def test_a_snapshot_with_a_newer_manifest_is_not_pruned(tmp_path):
     def expired():
         entries = sorted(store.list_snapshots(), key=lambda entry: entry.name, reverse=True)
         rule = Retention(max_age_days=30, min_count=1, keep_key_generations=False)
-        found = select_expired(store, entries, now, rule, manifest["cluster_id"], [name, path.stem], lambda *_: None)
+        found = select_expired(
+            store, entries, now, rule, Line(Identity(manifest["cluster_id"])), [name, path.stem], lambda *_: None
+        )
         return [entry.name for entry in found]
 
     assert expired() == [path.stem]

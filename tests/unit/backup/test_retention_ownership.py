@@ -10,12 +10,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retent
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.take import Upload
 from unit.backup.test_job import DAY, NAME, world  # noqa: F401 - fixture
-from unit.backup.world import CLUSTER_ID, NOW, MemoryStore
+from unit.backup.world import CLUSTER_ID, LINE, NOW, MemoryStore
 
 
 def prune(store, own_names, min_count=1):
     upload = Upload(Destination(store, retention=Retention(30, min_count)))
-    upload.prune(NOW, CLUSTER_ID, own_names)
+    upload.prune(NOW, LINE, own_names)
     assert upload.prune_problem is None
     return upload.pruned
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.lineage import Identity, Line
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import StoredSnapshot
@@ -20,6 +21,7 @@ from unit.vault.fake import URL, FakeVault
 
 NOW = datetime(2026, 11, 24, 2, 0, tzinfo=timezone.utc)
 CLUSTER_ID = "45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc"
+LINE = Line(Identity(CLUSTER_ID))
 
 
 class MemoryStore:

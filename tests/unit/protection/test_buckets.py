@@ -83,3 +83,10 @@ def test_the_iam_policy_covers_only_the_prefix_and_the_key():
         "arn:aws-cn:kms:cn-north-1:*:key/1234",
     ]
     assert "arn:aws:s3:::new/*" in buckets.format_iam_policy({"bucket": "new"})
+
+
+@pytest.mark.parametrize(("endpoint", "region"), [(None, "eu-west-1"), ("https://minio.example.com", None)])
+def test_only_the_region_that_aws_reports_becomes_an_option(account, endpoint, region):
+    account.allowed, account.signing_region = {*READ, "s3:PutObject"}, "us-east-1"
+    store = {name: value for name, value in {**STORE, "region": None, "endpoint_url": endpoint}.items() if value}
+    assert account.prepare(store).get("region") == region

@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escro
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from unit.backup.test_fetch import DAY, add
-from unit.backup.world import CLUSTER_ID, NOW, MemoryStore
+from unit.backup.world import LINE, NOW, MemoryStore
 from unit.test_untrusted import hostile
 
 
@@ -54,7 +54,7 @@ def copy_old(directory: Path, target: str, **changes: Any) -> None:
 def run_retention(store: Any) -> Upload:
     upload = Upload(Destination(store, retention=Retention(0, 1)))
     upload.scan(NOW, clean=False)
-    upload.prune(NOW, CLUSTER_ID, {entry.name for entry in upload.entries})
+    upload.prune(NOW, LINE, {entry.name for entry in upload.entries})
     return upload
 
 
@@ -211,7 +211,7 @@ def test_one_unavailable_manifest_does_not_block_retention(failing_days: set[int
     for day in (9, 8, 7, 6, 5, 1, 0.5):
         store.add(NOW - day * DAY)
     upload = Upload(Destination(store, retention=Retention(0, 1)))
-    upload.prune(NOW, CLUSTER_ID, set(store.data))
+    upload.prune(NOW, LINE, set(store.data))
     assert upload.pruned == [name_at(NOW - day * DAY) for day in pruned_days]
     assert upload.prune_problem == (None if pruned_days else "unavailable")
 

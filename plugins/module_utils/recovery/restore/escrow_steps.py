@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from ...backup.catalog import Copy
-from ...backup.clusters import read_keys
+from ...backup.clusters import is_same_line, read_keys
 from ...backup.escrows import get_marks
 from ...backup.fetch import LATEST, FetchResult, fetch
 from ...backup.restore_tests import describe_damage
@@ -136,14 +136,16 @@ def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) ->
     """Return the snapshot to restore, and the escrow snapshot that opens it. None means that it is one itself."""
     settings, wanted_at = context.settings, wanted.copy.entry.taken_at
     wants_newest = settings.snapshot == LATEST or os.path.isdir(settings.snapshot)
-    if wants_newest and usable[0].candidate.taken_at > wanted_at:
-        return _download(context, usable[0].candidate.escrow.copy), None
+    # The escrow snapshot of a copy may lend its keys, but not its data.
+    own = [one for one in usable if is_same_line(wanted.manifest or {}, one.candidate.escrow.manifest)]
+    if wants_newest and own and own[0].candidate.taken_at > wanted_at:
+        return _download(context, own[0].candidate.escrow.copy), None
     keys = _read_keys(wanted)
     for one in usable:
         if one.opens(keys):
             return wanted, one
     # The operator who names a snapshot has asked for no other. Nor may a choice by time end at a later time.
-    earlier = [one for one in usable if one.candidate.taken_at <= wanted_at]
+    earlier = [one for one in own if one.candidate.taken_at <= wanted_at]
     if not (wanted.alternatives and earlier):
         raise RecoveryError(
             f"Cannot restore {wanted.copy.entry.name}: {_OTHER_ROOT_KEY}. For the newest snapshot that "
