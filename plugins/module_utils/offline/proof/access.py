@@ -15,7 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from ...base.errors import VaultError
+from ...base.errors import VaultApiError, VaultError, VaultPermissionError
 from ...formats import hcl
 from ...vault.client import VaultClient
 from ..secrets_objects import Cluster
@@ -31,7 +31,7 @@ _KNOWN_TEMPLATE = re.compile(
 Identity = Mapping[str, Any]
 """An entity, an alias or a group, as the API returns it."""
 Rights = dict[str, list[str]]
-"""The capabilities on each path."""
+"""The capabilities on each path. Empty if the server refuses the token as a whole."""
 
 
 class Question(NamedTuple):
@@ -201,11 +201,9 @@ class _Examiner:
             login = client.request("POST", f"auth/token/create/{_NAME}", json=body)["auth"]
             if login["entity_id"] != question.entity_id:
                 return None
-            query = {"token": login["client_token"], "paths": question.paths}
-            rights = client.request("POST", "sys/capabilities", json=query)["data"]
+            return _read_rights(client, login["client_token"], question.paths)
         except VaultError:
             return None
-        return {path: sorted(rights[path]) for path in question.paths}
 
     def _enter(self, namespace: str) -> tuple[VaultClient, str]:
         """Return a client of the namespace, and the accessor of its token auth method."""
@@ -216,6 +214,16 @@ class _Examiner:
             methods = client.request("GET", "sys/auth")["data"]
             self._namespaces[namespace] = client, methods["token/"]["accessor"]
         return self._namespaces[namespace]
+
+
+def _read_rights(admin: VaultClient, token: str, paths: Sequence[str]) -> Rights:
+    try:
+        rights = admin.request("POST", "sys/capabilities", json={"token": token, "paths": paths})["data"]
+    except (VaultApiError, VaultPermissionError):
+        # OpenBao 2.7 refuses the whole token for one value. That is the cause only if it answers for another token.
+        admin.request("POST", "sys/capabilities", json={"token": admin.token, "paths": paths})
+        return {}
+    return {path: sorted(rights[path]) for path in paths}
 
 
 def _provide_alias(client: VaultClient, entity_id: str, accessor: str) -> str:
