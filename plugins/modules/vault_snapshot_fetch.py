@@ -190,11 +190,11 @@ key_counts:
 
 from datetime import datetime, timezone
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import require_one_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import LATEST, fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.choice import require_one_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 

@@ -14,13 +14,13 @@ from pathlib import Path
 from typing import Any, Optional, TextIO
 
 from ..backup import diff
+from ..backup.choice import CANDIDATES, require_one_cluster
 from ..backup.fetch import LATEST, PREVIOUS, FetchResult, describe_foreign, fetch
 from ..backup.listing import summarize_stores
 from ..base.errors import ConfigError, CustodesError, StoreError
 from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
-from ..recovery.restore.choice import require_one_cluster
 from ..snapshot.names import cluster_in_name
 from ..stores import open_store
 from ..stores.base import Store
@@ -28,7 +28,6 @@ from ..stores.metered import MeteredStore
 from ..stores.options import is_url, locate_snapshot, parse_store, parse_stores
 from .config import read_config
 
-CANDIDATES = 3
 Result = tuple[dict[str, Any], list[str]]
 """The JSON result with the field ``ok``, and the lines for a terminal."""
 

@@ -14,14 +14,13 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from ..backup.catalog import order, sort_newest_first
+from ..backup.choice import CANDIDATES, choose_in_stores
 from ..backup.clusters import read_keys
 from ..backup.escrows import find_best, list_escrows, locate_escrow
 from ..backup.evidence import read_trials
 from ..backup.fetch import LATEST, FetchResult, preview
 from ..backup.inventory import take_inventory
 from ..base.errors import CustodesError, FileError, MixedClustersError, S3Error, SnapshotError
-from ..recovery.engine.settings import Settings
-from ..recovery.restore.choice import choose_in_stores
 from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, predict_by_marks
 from ..snapshot.passport import get_passport
 from ..stores import open_store
@@ -115,7 +114,7 @@ def _observe(options: Mapping[str, Any], now: float, name: str = LATEST) -> _Obs
     if options["type"] == "filesystem" and not os.path.isdir(options["path"]):
         return without(Unknown(f"{store.label} is not a directory on this machine."))
     moment = datetime.fromtimestamp(now, timezone.utc)
-    candidates = Settings.snapshot_candidates
+    candidates = CANDIDATES
     fetch_from = partial(preview, candidates=candidates, now=moment, max_bytes=MAX_DOWNLOAD, name=name)
     try:
         found = choose_in_stores([store], candidates, fetch_from)

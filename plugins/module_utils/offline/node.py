@@ -24,6 +24,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Union
 
+from ..backup.choice import CANDIDATES, choose_in_stores
 from ..backup.download import SNAPSHOT_API
 from ..backup.fetch import FetchResult, fetch
 from ..base.errors import (
@@ -38,8 +39,6 @@ from ..base.errors import (
 )
 from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
-from ..recovery.engine.settings import Settings
-from ..recovery.restore.choice import choose_in_stores
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest, known_dependencies, known_product
 from ..snapshot.passport import Passport
@@ -223,7 +222,7 @@ def _fails_requests(client: VaultClient) -> bool:
 
 
 def download(
-    stores: Sequence[Store], name: str, directory: Path, candidates: int = Settings.snapshot_candidates, seal: str = ""
+    stores: Sequence[Store], name: str, directory: Path, candidates: int = CANDIDATES, seal: str = ""
 ) -> FetchResult:
     """Download and verify the snapshot that a recovery would choose. Raises SnapshotError and FileError."""
 

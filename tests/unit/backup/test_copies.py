@@ -8,6 +8,7 @@ from functools import partial
 from types import SimpleNamespace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import choose_in_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.clusters import is_same_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import read_history
@@ -18,7 +19,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     ProtectionError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import _read_history
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.choice import choose_in_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from lab import archives
 from unit.backup.test_job import STATE, serve

@@ -8,6 +8,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import PROOF, RESTORE, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.verified_upload import (
     mark_unchanged,
 )
@@ -36,7 +37,9 @@ RESTORED = SimpleNamespace(cluster_id="restored", seconds={}, leader=URL)
 
 def found(address=None):
     nothing = {"unreachable": [], "warnings": [], "alternatives": [], "manifest": None, "tampering": ""}
-    return Mock(**nothing, to_dict=lambda: {**CHOSEN, "manifest": {"node": address}})
+    copy = Mock(listing=[], store=Mock(read_manifest=lambda _name: None))
+    chosen = {**CHOSEN, "name": "a.snap", "taken_at": None, "manifest": {"node": address}}
+    return Mock(**nothing, copy=copy, to_dict=lambda: chosen)
 
 
 def choose(context, monkeypatch, address):
@@ -80,6 +83,14 @@ def test_recovery_recognizes_its_nodes(start, monkeypatch, address, listed, same
     origins = choose(context, monkeypatch, address if same else "")
     expected = ({listed: "one"}, [], []) if same else ({}, [address], [address])
     assert (context.run.hosts, context.run.excluded, origins) == expected
+
+
+def test_a_failed_restore_test_is_a_warning(start, monkeypatch):
+    failure = make_trial(PROOF, 1, {}, failed=[RESTORE], problem="It stayed sealed.")
+    monkeypatch.setattr(prepare, "read_trials", lambda *_arguments: [failure])
+    monkeypatch.setattr(context := start(), "warn", warn := Mock())
+    choose(context, monkeypatch, None)
+    assert "It stayed sealed." in str(warn.call_args_list)
 
 
 def test_downloads_are_separate_from_records_and_safety_snapshots(start, tmp_path, monkeypatch):

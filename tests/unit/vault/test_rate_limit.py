@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import io
 from contextlib import suppress
+from threading import current_thread, main_thread
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError, VaultRateLimitError
@@ -94,7 +95,8 @@ def test_followers_take_turns_only_if_their_joins_can_use_up_a_quota(quota, seco
 
 def test_s3_request_waits_as_requested(monkeypatch: pytest.MonkeyPatch) -> None:
     slept: list[float] = []
-    monkeypatch.setattr("time.sleep", slept.append)
+    # The abandoned requests of other tests may still sleep in their threads.
+    monkeypatch.setattr("time.sleep", lambda seconds: current_thread() is main_thread() and slept.append(seconds))
     client = make_client({"bucket": "abc", "region": "eu", "access_key": "a", "secret_key": "s"}, 1, retries=2)
     responses = [AWSResponse("", status, {"Retry-After": "7"}, HTTPResponse(io.BytesIO())) for status in (204, 429)]
     client.meta.events.register("before-send", lambda **_event: responses.pop())

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
+from ...backup.choice import CANDIDATES
 from ...backup.escrows import locate_escrow
 from ...backup.schedule import DEFAULT_RPO
 from ...base.errors import RecoveryError
@@ -74,7 +75,7 @@ class Settings:
     has_default_store: bool = False
     escrow_stores: list[dict[str, Any]] = field(default_factory=list)
     age_identity: str = ""
-    snapshot_candidates: int = 3
+    snapshot_candidates: int = CANDIDATES
     seal: str = ""
     allow_other_product: bool = False
     allow_audit_removal: bool = False

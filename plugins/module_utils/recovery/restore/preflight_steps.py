@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from ...backup.catalog import Copy
+from ...backup.choice import choose_in_stores, require_one_cluster
 from ...backup.evidence import read_trials, summarize_found
 from ...backup.fetch import FetchResult, fetch, find
 from ...backup.proven import judge
@@ -43,7 +44,6 @@ from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes, read_ca
 from ..engine.pod_locks import check_pods
 from ..engine.run import Operation
-from .choice import choose_in_stores, require_one_cluster
 from .host_steps import refuse_without_restart
 from .identity import identify
 from .nodes import needs_restart, stopped_nodes

@@ -1,18 +1,21 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The recovery's choice of a snapshot. The assessment makes the same choice."""
+"""The recovery's choice of a snapshot. Everything that tests or predicts a recovery makes the same choice."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ...backup.catalog import Copy
-from ...backup.clusters import Neighbors, Seen, add_passport, advise, describe_rivals
-from ...backup.fetch import FetchResult
-from ...backup.tampering import Fetch, fetch_despite_tampering
-from ...base.errors import MixedClustersError
-from ...stores.base import Store
+from ..base.errors import MixedClustersError
+from ..stores.base import Store
+from .catalog import Copy
+from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals
+from .fetch import FetchResult
+from .tampering import Fetch, fetch_despite_tampering
+
+CANDIDATES = 3
+"""The default number of snapshots to try."""
 
 
 def choose_in_stores(stores: Sequence[Store], candidates: int, fetch_from: Fetch) -> FetchResult:
