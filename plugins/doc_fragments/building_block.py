@@ -12,5 +12,5 @@ class ModuleDocFragment:
     DOCUMENTATION = r"""
 options: {}
 notes:
-  - This module is a building block of the collection's roles and playbooks. You rarely need it in your own tasks.
+  - This module was written for the collection's roles and playbooks. You rarely need it in your own tasks.
 """

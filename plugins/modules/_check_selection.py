@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _check_selection
-short_description: Fail if the selected hosts or tags exclude a required part of a playbook
+short_description: (Internal) Fail if the selected hosts or tags exclude a required part of a playbook
 description:
   - This module is private to the playbooks of the collection, and can change in any release.
   - Run it once, with the tag C(always), in a play for C(all:localhost).

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _vault_agent_host
-short_description: Install the snapshot agent and the restore test on a host
+short_description: (Internal) Install the snapshot agent and the restore test on a host
 description:
   - This module is private to M(custodes.security_dr._vault_agent_step), and can change in any release.
 author: the custodes.security_dr authors (@custodes)

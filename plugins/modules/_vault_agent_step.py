@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _vault_agent_step
-short_description: Run a step of the installation of the snapshot agent
+short_description: (Internal) Run a step of the installation of the snapshot agent
 description:
   - This module is private to the role C(vault_snapshot) and the playbook C(protect_vault), and can change in any
     release.

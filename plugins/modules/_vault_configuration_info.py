@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _vault_configuration_info
-short_description: Read the configuration of a running Vault server without its secrets
+short_description: (Internal) Read the configuration of a running Vault server without its secrets
 description:
   - This module is private to the playbook C(prove_vault). It can change in any release.
 author: the custodes.security_dr authors (@custodes)

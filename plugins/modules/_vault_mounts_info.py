@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _vault_mounts_info
-short_description: Fail if a mount is dead, or would be dead under another version
+short_description: (Internal) Fail if a mount is dead, or would be dead under another version
 description:
   - This module is private to the role C(vault_server), and can change in any release.
   - It checks the root namespace. If it cannot list the mounts, it only warns.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _vault_proof
-short_description: Prove the newest snapshot, the recovery kit, the key shares and a new server program
+short_description: (Internal) Prove the newest snapshot, the recovery kit, the key shares and a new server program
 description:
   - This module is private to the playbook C(prove_vault), whose variables it reads. It can change in any release.
 author: the custodes.security_dr authors (@custodes)

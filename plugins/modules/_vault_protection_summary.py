@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _vault_protection_summary
-short_description: Write the recovery kit, and show what protect_vault has achieved
+short_description: (Internal) Write the recovery kit, and show what protect_vault has achieved
 description:
   - This module is private to the playbook C(protect_vault), and can change in any release.
   - It ends with an assessment, and fails if a restore test or an escrow snapshot has failed.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _vault_standby_votes
-short_description: Demote the nodes of OpenBao's standby site that vote or will vote
+short_description: (Internal) Demote the nodes of OpenBao's standby site that vote or will vote
 description:
   - This module is private to the role C(vault_server), and can change in any release.
   - Logs in only if a node must be demoted, and fails if it cannot demote that node.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _vault_stored_votes_info
-short_description: Read the votes of an OpenBao cluster from the data directory of a node
+short_description: (Internal) Read the votes of an OpenBao cluster from the data directory of a node
 description:
   - This module is private to the role C(vault_server), and can change in any release.
   - Reads the Raft configuration and the list of permanent non-voters. It needs no token, and OpenBao may be running.

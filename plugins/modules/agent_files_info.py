@@ -8,12 +8,14 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: agent_files_info
-short_description: Check that a service of the agent can read its files
+short_description: (Internal) Check that a service of the agent can read its files
 version_added: 1.1.0
 description:
   - Fails if the service's user cannot read a CA certificate, a client certificate, its key or a token file, or cannot
     enter a parent directory. Also fails if the unit's sandbox hides such a file.
   - Accepts a file that does not exist yet. Checks nothing without root, or if the unit has a drop-in.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is the role C(vault_snapshot),
+    which checks the files itself.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes.info

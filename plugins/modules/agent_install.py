@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: agent_install
-short_description: Install the agent, C(custodes), as one executable file
+short_description: (Internal) Install the agent, C(custodes), as one executable file
 version_added: 1.0.0
 description:
   - Installs the command-line tool for unattended jobs, such as C(custodes snapshot), as a single executable zip file

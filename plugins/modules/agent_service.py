@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: agent_service
-short_description: Run a C(custodes) agent command from a systemd timer
+short_description: (Internal) Run a C(custodes) agent command from a systemd timer
 version_added: 1.0.0
 description:
   - Installs the agent with its directories, credentials, configuration and systemd units. Then enables and starts the

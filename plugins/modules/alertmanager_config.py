@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: alertmanager_config
-short_description: Configure the receivers and routes of a running Alertmanager
+short_description: (Internal) Configure the receivers and routes of a running Alertmanager
 version_added: 1.0.0
 description:
   - Checks the new configuration with C(amtool check-config), and writes it together with its secret files. Then reloads

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: alertmanager_delivery_test
-short_description: Test the delivery to every receiver of a running Alertmanager
+short_description: (Internal) Test the delivery to every receiver of a running Alertmanager
 version_added: 1.0.0
 description:
   - Sends the alert C(DeliveryTest) to one receiver at a time, and reports a result for each receiver and integration.

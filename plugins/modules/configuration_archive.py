@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: configuration_archive
-short_description: Pack the configuration, certificates and plugins of a host
+short_description: (Internal) Pack the configuration, certificates and plugins of a host
 version_added: 1.0.0
 description:
   - Packs the files of Vault, OpenBao, step-ca, SPIRE, Prometheus, Alertmanager, Fluent Bit and this collection that

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: configuration_snapshot
-short_description: Encrypt and store the configuration of all hosts
+short_description: (Internal) Encrypt and store the configuration of all hosts
 version_added: 1.0.0
 description:
   - Merges the archives of M(custodes.security_dr.configuration_archive), encrypts them for the C(age_recipients) of

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: disk_space_info
-short_description: Report the free space of a directory's file system
+short_description: (Internal) Report the free space of a directory's file system
 version_added: 1.0.0
 deprecated:
   removed_at_date: "9999-12-31"
@@ -16,6 +16,8 @@ deprecated:
   alternative: Use the fact C(ansible_facts.mounts).
 description:
   - Reports how much an unprivileged process can write to O(path), or to its nearest parent directory that exists.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is the fact
+    C(ansible_facts.mounts).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes.info

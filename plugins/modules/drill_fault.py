@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: drill_fault
-short_description: Stop a service for a drill, and start it again automatically
+short_description: (Internal) Stop a service for a drill, and start it again automatically
 version_added: 1.0.0
 description:
   - Before the module injects the fault, it starts a rollback timer on the host. The timer rolls the fault back

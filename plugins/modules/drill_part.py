@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: drill_part
-short_description: Record the start, the results and the verdict of one part of a drill
+short_description: (Internal) Record the start, the results and the verdict of one part of a drill
 version_added: 1.0.0
 description:
   - Used by C(playbooks/dr_drill.yml), after M(custodes.security_dr.drill_record) has started the drill.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: drill_record
-short_description: Keep tamper-evident records of disaster recovery drills
+short_description: (Internal) Keep tamper-evident records of disaster recovery drills
 version_added: 1.0.0
 description:
   - Used by C(playbooks/dr_drill.yml). The module takes a lock, so that only one drill runs at a time.

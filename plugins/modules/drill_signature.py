@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: drill_signature
-short_description: Sign a drill record, or verify the signatures of all records
+short_description: (Internal) Sign a drill record, or verify the signatures of all records
 version_added: 1.0.0
 description:
   - Signs the SHA-256 of a record with an SSH key or with a Vault transit key. If a person without the key rewrites a

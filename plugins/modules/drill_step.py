@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: drill_step
-short_description: Decide and run the steps of a drill
+short_description: (Internal) Decide and run the steps of a drill
 version_added: 1.1.0
 description:
   - The P(custodes.security_dr.dr_drill#role) role uses this module on the controller. It keeps its state in the journal

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: fluent_bit_config
-short_description: Configure Fluent Bit to ship every log line to two backends
+short_description: (Internal) Configure Fluent Bit to ship every log line to two backends
 version_added: 1.0.0
 description:
   - Rejects options that would silently drop log lines, and validates the configuration with C(fluent-bit --dry-run).

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: fluent_bit_defaults_info
-short_description: Report the default queue size and local directory of a Fluent Bit installation
+short_description: (Internal) Report the default queue size and local directory of a Fluent Bit installation
 version_added: 1.1.0
 description:
   - Returns the values that M(custodes.security_dr.fluent_bit_config) uses if you set none. An upgraded installation

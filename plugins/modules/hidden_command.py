@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: hidden_command
-short_description: Run a shell command without showing it in Ansible's output
+short_description: (Internal) Run a shell command without showing it in Ansible's output
 version_added: 1.0.0
 description:
   - Runs a command as C(ansible.builtin.raw) does, but keeps the command out of the output of C(-vvv) and out of

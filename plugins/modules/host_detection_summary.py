@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: host_detection_summary
-short_description: Summarize one batch of a host detection rollout
+short_description: (Internal) Summarize one batch of a host detection rollout
 version_added: 1.0.0
 description:
   - Reads the registered result of M(custodes.security_dr.agent_service) for each host in the batch. Adds the results

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: http_request
-short_description: Send an HTTP request and return only the status code
+short_description: (Internal) Send an HTTP request and return only the status code
 version_added: 1.0.0
 description:
   - Sends one request, for example to a webhook. The module follows no redirects and does not read the response body.

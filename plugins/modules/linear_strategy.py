@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: linear_strategy
-short_description: Fail unless the hosts in a play run tasks in lockstep
+short_description: (Internal) Fail unless the hosts in a play run tasks in lockstep
 version_added: 1.0.0
 description:
   - Fails if the play has several hosts and uses a strategy such as C(free) or C(host_pinned). These strategies ignore

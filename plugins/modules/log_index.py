@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: log_index
-short_description: Set up an index for logs in Elasticsearch or OpenSearch
+short_description: (Internal) Set up an index for logs in Elasticsearch or OpenSearch
 version_added: 1.0.0
 description:
   - Installs the index template C(custodes-INDEX), and creates the index or data stream. With this template, the first

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: log_marker
-short_description: Log a line with a unique ID
+short_description: (Internal) Log a line with a unique ID
 version_added: 1.0.0
 description:
   - Logs one line with a random ID, in the same way as any other program on the host.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: log_marker_info
-short_description: Check whether a marker line reached a log backend
+short_description: (Internal) Check whether a marker line reached a log backend
 version_added: 1.0.0
 description:
   - Queries each backend until it returns a line with the marker, and reports how long that took.

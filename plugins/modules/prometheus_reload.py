@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: prometheus_reload
-short_description: Reload Prometheus if needed, and verify that it has loaded the rule files
+short_description: (Internal) Reload Prometheus if needed, and verify that it has loaded the rule files
 version_added: 1.0.0
 description:
   - Compares the last reload time and the loaded rules with the files on disk. If Prometheus has not loaded the

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: safe_directory
-short_description: Create a directory without following a link that another user controls
+short_description: (Internal) Create a directory without following a link that another user controls
 version_added: 1.0.0
 description:
   - Creates a directory and sets its owner and mode. The roles use this module where a service's user may be able to

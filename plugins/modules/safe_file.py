@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: safe_file
-short_description: Write or remove a file without following a link that another user controls
+short_description: (Internal) Write or remove a file without following a link that another user controls
 version_added: 1.0.0
 description:
   - Replaces a file atomically, or removes it. The roles use this module where a service's user may be able to replace

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: safe_file_info
-short_description: Read files without following a link that another user controls
+short_description: (Internal) Read files without following a link that another user controls
 version_added: 1.0.0
 description:
   - Reads regular files of at most 16 MiB. The roles use this module where a service's user may be able to replace a

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: secret_prompt
-short_description: Prompt for a secret that may have several lines
+short_description: (Internal) Prompt for a secret that may have several lines
 version_added: 1.1.0
 description:
   - Reads a typed line or a whole paste, such as the output of C(operator init) or an age key file, without showing it.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: trust_store_configmap
-short_description: Publish root certificates to ConfigMaps in Kubernetes
+short_description: (Internal) Publish root certificates to ConfigMaps in Kubernetes
 version_added: 1.0.0
 description:
   - Writes the roots to a ConfigMap in one namespace, or in all namespaces with certain labels. If you select by label

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_active_site
-short_description: Find the active one of two sites
+short_description: (Internal) Find the active one of two sites
 version_added: 1.1.0
 description:
   - Chooses the newest site record of the hosts in the inventory groups C(vault) (site A) and C(vault_site_b) (site B).

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_assessment_report
-short_description: Show an assessment, and write it as a page and as JSON
+short_description: (Internal) Show an assessment, and write it as a page and as JSON
 version_added: 1.1.0
 description:
   - Prints the table, and writes C(vault-assessment.html) and C(vault-assessment.json). It runs in the ansible-playbook

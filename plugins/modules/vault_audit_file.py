@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_audit_file
-short_description: Enable the Vault file audit device
+short_description: (Internal) Enable the Vault file audit device
 version_added: 1.0.0
 description:
   - Enables an audit device of type C(file) for the whole cluster. Changes nothing if the device already writes to

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_escrow_snapshot
-short_description: Create a Vault snapshot that recovery key shares can unseal without a KMS
+short_description: (Internal) Create a Vault snapshot that recovery key shares can unseal without a KMS
 version_added: 1.0.0
 description:
   - Recovery keys cannot unseal a Vault that uses a KMS seal. While the KMS is available, this module creates an escrow

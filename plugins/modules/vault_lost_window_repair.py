@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_lost_window_repair
-short_description: Withdraw the access that a recovery has made valid again
+short_description: (Internal) Withdraw the access that a recovery has made valid again
 version_added: 1.0.0
 description:
   - Revokes the tokens and certificates, destroys the secret IDs, and disables the entities that

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_lost_window_review
-short_description: List the changes that a recovery has lost, from the audit log
+short_description: (Internal) List the changes that a recovery has lost, from the audit log
 version_added: 1.0.0
 description:
   - Reads the audit entries between the snapshot and the start of the recovery, and compares them with the restored

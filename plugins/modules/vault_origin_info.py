@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_origin_info
-short_description: Query the cluster ID of Vault nodes, from a host without hvac
+short_description: (Internal) Query the cluster ID of Vault nodes, from a host without hvac
 version_added: 1.0.0
 description:
   - Checks whether the cluster that a snapshot was taken from is still running. Run it on the fresh nodes.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_pods_info
-short_description: Find and inspect the pods of a Vault cluster
+short_description: (Internal) Find and inspect the pods of a Vault cluster
 version_added: 1.0.0
 description:
   - Reads the StatefulSet in O(kubernetes), which is required, and returns the address of each pod.

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_pods_lock
-short_description: Lock the pods of a Vault cluster for a recovery
+short_description: (Internal) Lock the pods of a Vault cluster for a recovery
 version_added: 1.0.0
 description:
-  - Used by the recovery playbooks. Creates or removes the Lease C(NAME-recovery) for the StatefulSet in O(kubernetes),
-    which is required. Also reads the free space of each pod.
+  - Creates or removes the Lease C(NAME-recovery) for the StatefulSet in O(kubernetes), which is required.
+    Also reads the free space of each pod.
   - The module needs C(kubectl). It does not connect to Vault, so it ignores the other connection options.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the roles C(vault_recovery) and C(vault_quorum).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

@@ -8,13 +8,15 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_pods_peers_json
-short_description: Create a new Raft cluster from the surviving pods
+short_description: (Internal) Create a new Raft cluster from the surviving pods
 version_added: 1.0.0
 description:
   - In each surviving pod of the StatefulSet in O(kubernetes), which is required, the module copies the data aside and
     writes C(raft/peers.json). It then restarts these pods simultaneously.
   - The module does not check that the quorum is lost. If it is not, the result is a second cluster.
   - The module needs C(kubectl). It does not connect to Vault, so it ignores the other connection options.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the role C(vault_quorum).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_protection
-short_description: Run a step of the playbook protect_vault
+short_description: (Internal) Run a step of the playbook protect_vault
 version_added: 1.1.0
 description:
   - V(prepare) examines the cluster, the hosts, the store and the kit, and asks its questions. If nothing refuses, it

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_protection_host_info
-short_description: Read the settings of a host's Vault server and snapshot agent
+short_description: (Internal) Read the settings of a host's Vault server and snapshot agent
 version_added: 1.1.0
 description:
   - Reports whether the host can run the agent, how its server is configured, and which agent is already installed.

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_quorum_preflight
-short_description: Check that a Vault cluster has lost its quorum, and plan the recovery
+short_description: (Internal) Check that a Vault cluster has lost its quorum, and plan the recovery
 version_added: 1.0.0
 description:
   - Compares the API status of every node with the Raft data on each host. Changes nothing.
   - Fails and lists every condition that blocks recovery. For example, a leader exists, a majority is alive, a lost node
     may still be alive, or O(lost) does not match the unreachable nodes.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the role C(vault_quorum).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

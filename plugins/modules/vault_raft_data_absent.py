@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_raft_data_absent
-short_description: Delete Vault's Raft data on a host
+short_description: (Internal) Delete Vault's Raft data on a host
 version_added: 1.0.0
 description:
   - Waits until a stopped Vault has closed its database. Then deletes C(vault.db) and C(raft) in O(path), and nothing

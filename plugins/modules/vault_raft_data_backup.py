@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_raft_data_backup
-short_description: Copy or move Vault's Raft data to a backup directory
+short_description: (Internal) Copy or move Vault's Raft data to a backup directory
 version_added: 1.0.0
 description:
   - Waits until a stopped Vault has closed its database. Then copies or moves all data to the directory

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_raft_peers_info
-short_description: Read the Raft peers from the data directory of a Vault node
+short_description: (Internal) Read the Raft peers from the data directory of a Vault node
 version_added: 1.0.0
 description:
   - Reads the latest Raft configuration from Vault's data directory. Unlike Vault's API, the module needs neither a

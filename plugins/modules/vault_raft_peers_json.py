@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_raft_peers_json
-short_description: Write the new Raft peers of a stopped Vault node to peers.json
+short_description: (Internal) Write the new Raft peers of a stopped Vault node to peers.json
 version_added: 1.0.0
 description:
   - Writes C(raft/peers.json). Vault reads its Raft configuration from this file at its next start, and then removes the

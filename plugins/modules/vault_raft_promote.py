@@ -8,13 +8,15 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_raft_promote
-short_description: Promote permanent non-voters of an OpenBao cluster
+short_description: (Internal) Promote permanent non-voters of an OpenBao cluster
 version_added: 1.1.0
 description:
   - Removes nodes from OpenBao's list of permanent non-voters. Autopilot then makes each node a voter when it is
     stable. To wait for that, use M(custodes.security_dr.vault_cluster_info).
   - The token needs C(read) on C(sys/storage/raft/autopilot/state). If a node is on the list, the token also needs
     C(update) on C(sys/storage/raft/promote).
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the role C(vault_recovery).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_identity_info
-short_description: Recognize the cluster that has the data of a snapshot
+short_description: (Internal) Recognize the cluster that has the data of a snapshot
 version_added: 1.1.0
 description:
   - Recognizes the cluster that was restored from a snapshot that has no manifest.
   - Searches the snapshot for the UUIDs of the secrets engines that the token may use. The token needs no additional
     permission.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the role C(vault_recovery).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_kit
-short_description: Write a directory from which another machine can recover Vault
+short_description: (Internal) Write a directory from which another machine can recover Vault
 version_added: 1.1.0
 description:
   - The kit has the hosts of the inventory group C(vault), an C(ansible.cfg), the CA certificates, the encrypted
@@ -20,6 +20,8 @@ description:
     version in C(edited). An interrupted update leaves a working kit.
   - The task changes nothing if the password does not open the existing kit, if the kit belongs to another cluster, or
     if the directory is neither empty nor a kit.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is the playbook C(protect_vault),
+    which writes the kit itself.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_kit_info
-short_description: Read the variables of a recovery kit
+short_description: (Internal) Read the variables of a recovery kit
 version_added: 1.1.0
 description:
   - Fails in the cases in which M(custodes.security_dr.vault_recovery_kit) would refuse the directory.
   - With O(password), the result has secrets. Set C(no_log) on the task.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is the playbook C(protect_vault),
+    which reads the kit itself.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

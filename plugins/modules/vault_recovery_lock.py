@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_lock
-short_description: Lock a Vault node for one recovery and read its free space
+short_description: (Internal) Lock a Vault node for one recovery and read its free space
 version_added: 1.0.0
 description:
   - Creates a lock on the host, which prevents another controller from recovering the same cluster at the same time.

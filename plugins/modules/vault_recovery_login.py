@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_login
-short_description: Create a new credential from key shares
+short_description: (Internal) Create a new credential from key shares
 version_added: 1.0.0
 description:
   - Used by C(playbooks/recover_vault_login.yml). Generates a root token from key shares, creates a credential with it,

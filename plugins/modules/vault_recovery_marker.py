@@ -8,12 +8,14 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_marker
-short_description: Prove that a restore replaced the data of a cluster
+short_description: (Internal) Prove that a restore replaced the data of a cluster
 version_added: 1.0.0
 description:
   - Creates a marker in the cluster before a restore, and checks afterwards that the marker no longer exists.
   - The marker is a response-wrapping token that contains no secret and expires after 30 days.
   - The module does not fail if it cannot create or look up the marker. It returns the reason in RV(problem).
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the role C(vault_recovery).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_node_check
-short_description: Check that a node meets the requirements of a snapshot
+short_description: (Internal) Check that a node meets the requirements of a snapshot
 version_added: 1.0.0
 description:
   - Checks the external plugins, the seal, and the destinations that the audit devices write to.
   - The checks run as the same user as the running server, and in the server's mount and network namespaces. The host
     needs Linux and Python, and the task needs root. SELinux, AppArmor and systemd's C(IPAddressDeny) are not applied.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_node_inspect) in the role C(vault_recovery).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_node_inspect
-short_description: Lock a node for a recovery and report what the plan needs
+short_description: (Internal) Lock a node for a recovery and report what the plan needs
 version_added: 1.1.0
 description:
   - Used by the role C(vault_recovery). Does the work of M(custodes.security_dr.vault_recovery_lock),

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_postcheck
-short_description: Find the parts of a recovered cluster that do not work
+short_description: (Internal) Find the parts of a recovered cluster that do not work
 version_added: 1.0.0
 description:
   - Reports failed audit devices, sealed namespaces, missing plugins, failed database connections and revoked leases.
   - The module does not fail if the token lacks a permission. It lists the affected check in RV(unchecked).
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the role C(vault_recovery).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

@@ -8,13 +8,15 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_preflight
-short_description: Plan the recovery of a Vault cluster from a snapshot
+short_description: (Internal) Plan the recovery of a Vault cluster from a snapshot
 version_added: 1.0.0
 description:
   - Compares the state of every node with the snapshot and with the journal of a previous run. Returns the steps of the
     recovery, or fails with the reasons for the refusal. Changes no data in Vault, but may unseal the temporary cluster
     of a previous run.
   - Fails if the cluster holds data, unless O(confirm) is the name of that cluster.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the role C(vault_recovery).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_record
-short_description: Write the journal and the record of a Vault recovery
+short_description: (Internal) Write the journal and the record of a Vault recovery
 version_added: 1.0.0
 description:
   - Holds the lock that prevents a second recovery. Records each step with its time, so that a later run can resume an
@@ -17,6 +17,8 @@ description:
   - The action always runs on the controller, in the ansible-playbook process.
   - The lock belongs to the ansible-playbook process. It is released when that process exits, even if the process is
     killed.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the roles C(vault_recovery) and C(vault_quorum).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

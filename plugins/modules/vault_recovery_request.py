@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_request
-short_description: Perform an operation of a Vault recovery on a host
+short_description: (Internal) Perform an operation of a Vault recovery on a host
 version_added: 1.1.0
 description:
   - Used by the roles C(vault_recovery) and C(vault_quorum) for the requests of

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_risk_info
-short_description: Find the risks of restoring a snapshot on these nodes
+short_description: (Internal) Find the risks of restoring a snapshot on these nodes
 version_added: 1.0.0
 description:
   - Checks a snapshot's audit devices, plugins, seal key, key shares and leases for risks on these nodes. Also checks
     the clocks.
   - The key shares are checked locally and are not sent to a node.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the role C(vault_recovery).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_step
-short_description: Run the next steps of a Vault recovery
+short_description: (Internal) Run the next steps of a Vault recovery
 version_added: 1.1.0
 description:
   - Used by the roles C(vault_recovery) and C(vault_quorum).

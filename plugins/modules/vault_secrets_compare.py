@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_secrets_compare
-short_description: Compare the secrets, policies and roles in a snapshot with the live cluster
+short_description: (Internal) Compare the secrets, policies and roles in a snapshot with the live cluster
 version_added: 1.0.0
 description:
   - Restores a snapshot on an isolated, ephemeral node, and compares it with the live cluster. It changes neither.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_secrets_restore
-short_description: Restore single secrets, policies and roles from a snapshot to the live cluster
+short_description: (Internal) Restore single secrets, policies and roles from a snapshot to the live cluster
 version_added: 1.0.0
 description:
   - Restores the objects that M(custodes.security_dr.vault_secrets_compare) has found, and reads each of them back.

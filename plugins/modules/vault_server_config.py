@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_server_config
-short_description: Validate and write the configuration of a Vault server
+short_description: (Internal) Validate and write the configuration of a Vault server
 version_added: 1.0.0
 description:
   - Writes the configuration, the environment file, the certificates and the systemd unit of a Vault server. It replaces

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_server_log_info
-short_description: Search a Vault server's log for the reason it does not serve requests
+short_description: (Internal) Search a Vault server's log for the reason it does not serve requests
 version_added: 1.0.0
 description:
   - Runs a command that prints the log of Vault or OpenBao, and searches it for known causes. The module returns only

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_site_node
-short_description: Stop, start, fence or inspect a node of a cluster with two sites
+short_description: (Internal) Stop, start, fence or inspect a node of a cluster with two sites
 version_added: 1.1.0
 description:
   - Used by the playbooks C(fail_over_vault), C(fail_back_vault), C(deploy_vault) and C(protect_vault).

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_site_plan
-short_description: Plan the deployment of the hosts of two sites
+short_description: (Internal) Plan the deployment of the hosts of two sites
 version_added: 1.1.0
 description:
   - Decides for each host of the play whether its server runs, follows the other site, or stays stopped.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_site_request
-short_description: Perform an operation of a failover on a host
+short_description: (Internal) Perform an operation of a failover on a host
 version_added: 1.1.0
 description:
   - Used by the role C(vault_recovery) for the requests of a failover. It runs M(custodes.security_dr.vault_site_node),

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_snapshot_access
-short_description: Set up least-privilege Vault access for snapshots
+short_description: (Internal) Set up least-privilege Vault access for snapshots
 version_added: 1.0.0
 description:
   - Writes an ACL policy that allows a token to take a snapshot, to read the configuration that the manifest records,
@@ -17,6 +17,8 @@ description:
     module's token can list.
   - If O(role) is set, the module also enables the AppRole auth method if necessary, and writes an AppRole whose tokens
     have only that policy. For other auth methods, add O(policy) to your own role.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is the role C(vault_snapshot),
+    which can set up the access itself.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

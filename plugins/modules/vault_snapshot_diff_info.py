@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_snapshot_diff_info
-short_description: List what has changed between two Vault snapshots
+short_description: (Internal) List what has changed between two Vault snapshots
 version_added: 1.0.0
 description:
   - Compares two snapshots, for example after a compromise. The module needs no live cluster, and returns no value.

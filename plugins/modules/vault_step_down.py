@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_step_down
-short_description: Make the leader of a Vault cluster step down before a restart
+short_description: (Internal) Make the leader of a Vault cluster step down before a restart
 version_added: 1.0.0
 description:
   - Makes the node step down if it is the leader, and waits until another node is the leader. Changes nothing on a

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_token_revoke
-short_description: Revoke a Vault token
+short_description: (Internal) Revoke a Vault token
 version_added: 1.0.0
 description:
   - Revokes O(token), as C(vault token revoke -self) does. The module does not fail if the token is no longer valid.
+  - No role or playbook uses this module any more, but it keeps working. Its successor is
+    M(custodes.security_dr.vault_recovery_step) in the role C(vault_recovery).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection

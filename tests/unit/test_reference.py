@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline impor
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary as recovery
 from lab.situations import read_rules
+from tools.reference import BUILDING_BLOCK
 
 ROOT = Path(__file__).resolve().parents[2]
 REFERENCE = ROOT / "docs" / "reference"
@@ -65,3 +66,10 @@ def test_documented_playbooks_match_the_playbook_files() -> None:
         for path in (ROOT / "playbooks").glob("*.yml")
         if path.name != "recover_vault.yml" and not path.is_symlink()
     )
+
+
+def test_exactly_the_modules_for_the_roles_are_marked_as_internal() -> None:
+    sources = {path.stem: path.read_text() for path in (ROOT / "plugins" / "modules").glob("*.py")}
+    internal = {name for name, text in sources.items() if name.startswith("_") or BUILDING_BLOCK in text}
+    marked = {name for name, text in sources.items() if "short_description: (Internal) " in text}
+    assert marked == internal
