@@ -35,6 +35,7 @@ _MAX_TRIALS = 30
 _SNAPSHOT = {
     **dict.fromkeys(("name", "taken_at", "cluster_id", "cluster_name", "site"), str),
     "site_generation": int,
+    "former_names": [str],
     "passport": {**dict.fromkeys(KEY_MARKS, str), "newer_key_id": str, "nodes": [str]},
 }
 _TRIAL = {
