@@ -19,10 +19,10 @@ demo: setup ## assess and protect a real cluster, lose all of it, and recover it
 drill: setup ## run the quarterly drill on loopback and write its report, with a simulated Loki (V=1: all output)
 	@$(PYTHON) -m drill $(VERBOSE)
 
-test: setup ## unit, lint, sanity, docs, integration, molecule and failover, side by side, with a table at the end
+test: setup ## unit, lint, sanity, integration, molecule and failover, side by side; it skips and names what this account cannot run
 	@$(LAYERS)
 
-test-all: setup ## make test with the long Molecule scenarios, the tests marked extra (slow, or need Go or npm), pki, logs and sites
+test-all: setup ## the release check: make test, the long Molecule scenarios, the tests marked extra, docs, pki, logs, sites, and other versions
 	@$(LAYERS) --all
 
 unit: setup ## the quick loop: no real servers, half a minute
@@ -31,7 +31,7 @@ unit: setup ## the quick loop: no real servers, half a minute
 unit-all: setup ## also the slow unit tests: Hypothesis, real timeouts, and those that try every kill point, race or byte
 	@$(LAYERS) unit-all
 
-lint: setup ## ruff, mypy --strict on plugins/, ansible-lint (production), promtool, generated tables, the artefact as Galaxy checks it
+lint: setup ## ruff, mypy --strict on plugins/, ansible-lint (production), promtool, generated tables
 	@$(LAYERS) lint
 
 sanity: setup ## ansible-test sanity, zero ignores; it also checks the changelog fragments
@@ -61,14 +61,14 @@ logs: setup ## the log pipeline with real OpenSearch, Elasticsearch and S3, a si
 sites: setup ## failover and failback between two sites of three hosts with systemd, on OpenBao and on Vault side by side, which takes root or sudo
 	@$(LAYERS) --parallel sites sites-vault
 
-compat: setup ## backup, recovery and upgrades on five versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
+compat: setup ## backup, recovery and upgrades on the other versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m compat $(ONLY)
 
 matrix: setup ## other controllers and hosts: ansible-core 2.19 to 2.22, Debian 13, Python 3.9, arm64 (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m matrix $(ONLY)
 
-bench: setup ## side by side with what a user would do without us (needs Vault as well)
-	@$(LAYERS) bench
+bench: setup ## side by side with what a user would do without us (the headline rows; ONLY="NAME ..." or ONLY=all: others)
+	@PATH="$(CURDIR)/.venv/bin:$$PATH" LC_ALL=C.UTF-8 LAB_SERVER=vault $(PYTHON) -m benchmarks $(ONLY)
 
 docs: setup ## the HTML site with runbooks, guides, reference and search, in build/docs
 	@$(PYTHON) -m tools.docs

@@ -8,9 +8,10 @@
     python tests/layers.py --all                       # those of `make test-all`, with the long Molecule scenarios
     python tests/layers.py --parallel unit-1 unit-2    # these layers, in the same way
 
-The table shows the wall time and the CPU time of each layer.
+The table shows the wall time and the CPU time of each layer. Without names, a layer that cannot run on this machine is
+skipped, and the lines after the table say what it needs.
 
-The exit code is 0 when every layer passed, 1 when one failed or could not run, 130 when interrupted.
+The exit code is 0 when every layer passed or was skipped, 1 when one failed, 130 when interrupted.
 """
 
 from __future__ import annotations
@@ -29,6 +30,8 @@ from pathlib import Path
 
 from lab.binaries import missing_vault
 from lab.cache import cache_directory
+from lab.debian import missing_sandbox
+from lab.hosts import missing_hosts
 
 TESTS = Path(__file__).resolve().parent
 ROOT = TESTS.parent
@@ -75,7 +78,6 @@ def _lint() -> list[Command]:
         ["ansible-lint"],
         [PYTHON, "-m", "tools.alert_rules"],
         [PYTHON, "-m", "tools.reference", "--check"],
-        [PYTHON, "-m", "tools.artefact"],
     ]
 
 
@@ -96,7 +98,7 @@ def _molecule(layer: str) -> list[Command]:
 
 
 def _sites(marked: str) -> list[Command]:
-    return [[*PYTEST, "--verbose", "-rsP", "--durations=10", "tests/sites", f"--ignore={FAILOVER}", "-m", marked]]
+    return [[*PYTEST, "--verbose", "-rfEsP", "--durations=10", "tests/sites", f"--ignore={FAILOVER}", "-m", marked]]
 
 
 LAYERS: dict[str, Callable[[], list[Command]]] = {
@@ -104,12 +106,12 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "unit-2": lambda: [[*QUICK_UNIT_TESTS, "tests/unit", *(f"--ignore={path}" for path in _first_half())]],
     "unit-all": lambda: [[*UNIT_TESTS, "tests/unit"]],
     "lint": _lint,
-    "docs": lambda: [[PYTHON, "-m", "tools.docs"], [*PYTEST, "tests/docsite"]],
+    "docs": lambda: [[PYTHON, "-m", "tools.artefact"], [PYTHON, "-m", "tools.docs"], [*PYTEST, "tests/docsite"]],
     "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
     "integration": lambda: _integration("not (vault or extra)", 4, f"--ignore={DRILLS}"),
     "integration-vault": lambda: _integration("(vault or both_products) and not extra", 2),
-    "integration-extra": lambda: _integration("extra and not vault", 2),
-    "integration-extra-vault": lambda: _integration("extra and (vault or both_products)", 1),
+    "integration-extra": lambda: _integration("extra and not vault", 5),
+    "integration-extra-vault": lambda: _integration("extra and (vault or both_products)", 2),
     "drills": lambda: [[*PYTEST, "--verbose", DRILLS, "-m", "not (vault or extra)"]],
     "failover": lambda: [[*PYTEST, "--verbose", FAILOVER]],
     "molecule": lambda: _molecule("molecule"),
@@ -121,7 +123,8 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "logs": lambda: [[*PYTEST, "--verbose", "--numprocesses=3", "--dist=loadfile", "-rsP", "tests/logs"]],
     "sites": lambda: _sites("not vault"),
     "sites-vault": lambda: _sites("not openbao"),
-    "bench": lambda: [[PYTHON, "-m", "benchmarks"]],
+    "other-servers": lambda: [[*PYTEST, "--verbose", "tests/compat/test_other_servers.py"]],
+    "newest-ansible": lambda: [[PYTHON, "-m", "matrix", "newest"]],
 }
 
 SERVERS = {
@@ -136,17 +139,26 @@ SERVERS = {
     "kubernetes": "openbao",
     "sites": "openbao",
     "sites-vault": "vault",
-    "bench": "vault",
 }
 """Server that each layer uses, see `lab.binaries.server`."""
 
+NEEDS: dict[str, list[Callable[[], str]]] = {
+    **{layer: [missing_sandbox] for layer in ("integration", "integration-extra", "drills")},
+    **{layer: [missing_sandbox, missing_vault] for layer in ("integration-vault", "integration-extra-vault")},
+    **{layer: [missing_hosts] for layer in ("failover", "molecule", "molecule-alerts", "pki", "sites")},
+    **{layer: [missing_hosts, missing_vault] for layer in ("molecule-vault", "sites-vault")},
+    "newest-ansible": [missing_vault],
+}
+"""Each function returns what this machine lacks for the layer, or ""."""
+
 PORT_RANGES = {
     **dict.fromkeys(("integration", "logs"), 0),
-    **dict.fromkeys(("integration-vault", "integration-extra"), 4),
-    **dict.fromkeys(("failover", "integration-extra-vault", "sites-vault"), 6),
-    "pki": 7,
-    **dict.fromkeys(("molecule-alerts", "drills"), 8),
-    **dict.fromkeys(("molecule-vault", "molecule"), 9),
+    **dict.fromkeys(("integration-vault", "integration-extra-vault"), 4),
+    **dict.fromkeys(("failover", "sites-vault"), 6),
+    **dict.fromkeys(("pki", "other-servers"), 7),
+    **dict.fromkeys(("molecule-alerts", "drills", "newest-ansible", "molecule"), 8),
+    "molecule-vault": 9,
+    "integration-extra": 11,
 }
 """Number of the first port range of each layer, see `lab.processes`. The other layers use range 10.
 
@@ -158,22 +170,22 @@ Each xdist worker takes one range. Only the layers of one lane share ranges.
 # `LOW_PRIORITY`. Benchmarks are not included: `make bench` needs an idle machine.
 LANES: list[list[str]] = [
     ["integration"],
-    ["molecule-alerts", "drills"],
-    ["molecule-vault", "molecule"],
+    ["molecule-alerts", "drills", "molecule"],
+    ["molecule-vault"],
     ["unit-all", "integration-vault"],
     ["failover", "lint"],
-    ["sanity", "docs"],
+    ["sanity"],
 ]
-# The lanes of `make test-all`. pki takes longest and mostly waits, so it starts first. Each other extra layer starts
-# when its lane has nothing else to do.
+# The lanes of `make test-all`. The layers that need only CPU time come last, and fill the time in which others wait.
 ALL_LANES: list[list[str]] = [
-    ["pki"],
-    ["integration", "logs"],
-    ["molecule-alerts", "drills"],
-    ["molecule-vault", "molecule"],
-    ["unit-all", "integration-vault", "integration-extra"],
-    ["failover", "lint", "integration-extra-vault", "sites-vault"],
-    ["sanity", "docs", "sites"],
+    ["integration-extra"],
+    ["integration", "logs", "unit-all"],
+    ["pki", "other-servers"],
+    ["molecule-alerts", "molecule", "drills", "newest-ansible"],
+    ["molecule-vault"],
+    ["integration-extra-vault", "integration-vault", "docs"],
+    ["sites-vault", "failover", "lint"],
+    ["sites", "sanity"],
 ]
 LOW_PRIORITY = {"lint", "sanity"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
@@ -181,7 +193,7 @@ NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 1
 PYTEST_LAYERS = {
     *("unit-1", "unit-2", "unit-all"),
     *("integration", "integration-vault", "integration-extra", "integration-extra-vault"),
-    *("drills", "failover", "pki", "month", "kubernetes", "logs", "sites", "sites-vault"),
+    *("drills", "failover", "pki", "month", "kubernetes", "logs", "sites", "sites-vault", "other-servers"),
 }
 
 
@@ -190,7 +202,7 @@ class Outcome:
     """The outcome of a layer.
 
     Attributes:
-        result: ok, failed, stopped or not run.
+        result: ok, skipped, failed, stopped or not run.
         seconds: wall time.
         cpu: CPU time in seconds, of every process that the layer started.
     """
@@ -201,12 +213,23 @@ class Outcome:
     cpu: float = 0.0
     output: list[str] = field(default_factory=list)
 
+    @property
+    def has_failed(self) -> bool:
+        return self.result not in ("ok", "skipped")
+
+    def list_needs(self) -> list[str]:
+        """Return the distinct reasons for which the layer, or a part of it, was skipped."""
+        reasons = re.findall(
+            r"(?m)^(?:SKIPPED \[\d+\] \S+|Skipping (?:layer|scenario|check) \S+) (.+)", "".join(self.output)
+        )
+        return list(dict.fromkeys(reasons))
+
     def summary(self) -> str:
         """Return the test counts of pytest's last summary line, or else the number of skipped tests or scenarios."""
         for line in reversed(self.output):
             if match := re.search(r"((?:\d+ [a-z]+, )*\d+ (?:passed|failed|skipped|errors?)\b.*?) in [\d.]+s", line):
                 return match.group(1)
-        skips = re.compile(r"Skipping (sanity test|scenario) ")
+        skips = re.compile(r"Skipping (sanity test|scenario|check) ")
         skipped = sum(bool(skips.search(line)) for line in self.output)
         return f"{skipped} skipped" if skipped else ""
 
@@ -218,11 +241,6 @@ class Outcome:
             {number + offset for number in failure_lines[-MAX_REASONS:] for offset in range(REASON_LINES)}
         )
         return [self.output[number][:300] for number in line_numbers if number < len(self.output)]
-
-    def skipped(self) -> int:
-        """Return the number of tests or scenarios that pytest, ansible-test or the lab skipped."""
-        match = re.search(r"(\d+) skipped", self.summary())
-        return int(match.group(1)) if match else 0
 
 
 class Runner:
@@ -350,14 +368,16 @@ def run_named(runner: Runner, layers: list[str]) -> bool:
     return all(runner.run(layer, marked=False).result == "ok" for layer in layers)
 
 
-def run_lanes(runner: Runner, lanes: list[list[str]]) -> bool:
+def run_lanes(runner: Runner, lanes: list[list[str]], *, may_skip: bool) -> bool:
     """Run the lanes side by side and print the table. Return True if all layers passed."""
     started = time.monotonic()
     outcomes = {layer: Outcome(layer, "not run") for layers in lanes for layer in layers}
 
     def lane(layers: list[str]) -> None:
         for layer in layers:
-            outcomes[layer] = runner.run(layer, marked=True)
+            needs = [find() for find in NEEDS.get(layer, ()) if may_skip]
+            lines = [f"Skipping layer {layer}: {need}\n" for need in needs if need]
+            outcomes[layer] = Outcome(layer, "skipped", output=lines) if lines else runner.run(layer, marked=True)
 
     threads = [threading.Thread(target=lane, args=(layers,), daemon=True) for layers in lanes]
     for thread in threads:
@@ -367,7 +387,7 @@ def run_lanes(runner: Runner, lanes: list[list[str]]) -> bool:
 
     ordered = [outcomes[layer] for layer in LAYERS if layer in outcomes]
     for outcome in ordered:
-        if outcome.result != "ok":
+        if outcome.has_failed:
             print(
                 f"\n===== {outcome.layer}: {outcome.result}, its whole output =====\n{''.join(outcome.output)}", end=""
             )
@@ -376,17 +396,23 @@ def run_lanes(runner: Runner, lanes: list[list[str]]) -> bool:
         timings = f"{outcome.seconds:>8.1f} {outcome.cpu / 60:>8.1f}"
         print(f"{outcome.layer:<23} {outcome.result:<8} {timings}  {outcome.summary()}".rstrip())
     cpu = sum(outcome.cpu for outcome in ordered)
-    skipped = sum(outcome.skipped() for outcome in ordered)
-    print(
-        f"{'total':<23} {'':<8} {time.monotonic() - started:>8.1f} {cpu / 60:>8.1f}  {skipped} skipped"
-        + (" (reasons above)" if skipped else "")
-    )
-    if "integration-vault" in outcomes and (remedy := missing_vault()):
-        print(f"The tests that need HashiCorp Vault were skipped: {remedy}")
+    print(f"{'total':<23} {'':<8} {time.monotonic() - started:>8.1f} {cpu / 60:>8.1f}")
+    _print_needs(ordered)
     for outcome in ordered:
-        if outcome.result != "ok":
+        if outcome.has_failed:
             print(f"{outcome.layer}, its last failures:\n{''.join(outcome.reasons()).strip()}")
-    return all(outcome.result == "ok" for outcome in ordered)
+    return not any(outcome.has_failed for outcome in ordered)
+
+
+def _print_needs(outcomes: list[Outcome]) -> None:
+    layers: dict[str, list[str]] = {}
+    for outcome in outcomes:
+        for need in outcome.list_needs():
+            layers.setdefault(need, []).append(
+                outcome.layer if outcome.result == "skipped" else f"a part of {outcome.layer}"
+            )
+    for need, names in layers.items():
+        print(f"Skipped {', '.join(names)}: {need}")
 
 
 def main(arguments: list[str]) -> int:
@@ -409,7 +435,7 @@ def main(arguments: list[str]) -> int:
         if names and "--parallel" not in arguments:
             passed = run_named(runner, names)
         else:
-            passed = run_lanes(runner, [[name] for name in names] or lanes)
+            passed = run_lanes(runner, [[name] for name in names] or lanes, may_skip=not names)
     except KeyboardInterrupt:
         print("\nstopping all layers ...", file=sys.stderr, flush=True)
         runner.stop()

@@ -18,11 +18,13 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:
-        command: ${{ fromJSON(github.event_name == 'schedule' && '["test-all", "demo"]' || '["test", "demo"]') }}
+        command: >-
+          ${{ fromJSON(github.event_name == 'schedule'
+          && '["test-all", "compat", "compat ONLY=repetitions", "matrix", "kubernetes", "demo"]' || '["test", "demo"]') }}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
         with:
@@ -32,21 +34,23 @@ jobs:
         with:
           python-version: "3.12"
       - uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff  # v5.6.0
-        if: matrix.command == 'test-all'
+        if: matrix.command == 'test-all' || matrix.command == 'compat'
         with:
           go-version: stable
           cache-dependency-path: tests/lab/servers/*/go.sum
       - uses: actions/cache@0057852bfaa89a56745cba8c7296529d2fc39830  # v4.3.0
         with:
           path: ~/.cache/custodes-lab
-          key: lab-${{ runner.os }}-${{ hashFiles('tests/lab/servers/**', 'tests/lab/hosts.py') }}
+          key: lab-${{ runner.os }}-${{ matrix.command }}-${{ hashFiles('tests/lab/servers/**', 'tests/lab/hosts.py') }}
       # podman and runc are preinstalled.
       - run: sudo apt-get update -qq && sudo apt-get install --yes -qq debootstrap debian-archive-keyring pango1.0-tools fonts-dejavu-core fonts-liberation libharfbuzz-subset0
       # The lab downloads Vault and OpenSearch with micromamba.
       - run: |
           conda create --yes --quiet --override-channels --channel conda-forge --prefix "$RUNNER_TEMP/micromamba" micromamba
           echo "$RUNNER_TEMP/micromamba/bin" >>"$GITHUB_PATH"
-      - run: make ${{ matrix.command }}
+      # Some layers need root, and Ubuntu gives other users no sandbox. They would be skipped.
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make ${{ matrix.command }}
+      - run: sudo chown --recursive "$USER" ~/.cache/custodes-lab
 
   # The job above tests the oldest supported ansible-core (from the lock file) with a mid-range Python version.
   newest:

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run each benchmark in its own process, and print a table of all results.
 
-    python -m benchmarks [NAME ...]
+    python -m benchmarks [NAME ...]     # by default, the rows of HEADLINES; `all` runs every benchmark in full
 
 If a benchmark fails, the others still run. The exit status is 1 after a missed goal or a failure, and 130 after an
 interrupt.
@@ -26,6 +26,12 @@ from pathlib import Path
 from benchmarks._measure import HEADER, RESULTS, Row, read_row
 
 DIRECTORY = Path(__file__).parent
+HEADLINES = {
+    "recover": ["--server=openbao-2.7", "--core=2.19"],
+    "failover": ["--server=openbao", "--case=killed", "--repeats=1"],
+    "backup": ["--headline"],
+}
+"""The arguments for the figures in the README."""
 STOP_GRACE_SECONDS = 15.0
 """Time in seconds that an interrupted benchmark is given to stop its servers."""
 
@@ -46,12 +52,12 @@ class Result:
         return missed + ([f"{self.name}: FAILED: {self.failure.strip()}"] if self.failure else [])
 
 
-def execute(name: str, results: Path) -> Result:
+def execute(name: str, options: Sequence[str], results: Path) -> Result:
     """Run one benchmark, and print its output. On KeyboardInterrupt, stop it first."""
-    print(f"\n+ python -m benchmarks.{name}", flush=True)
+    print(f"\n+ python -m benchmarks.{name}", *options, flush=True)
     start_time = time.monotonic()
     process = subprocess.Popen(
-        [sys.executable, "-m", f"benchmarks.{name}"],
+        [sys.executable, "-m", f"benchmarks.{name}", *options],
         env={**os.environ, RESULTS: str(results)},
         stdin=subprocess.DEVNULL,
         start_new_session=True,
@@ -107,15 +113,17 @@ def describe_conditions(load_before: float) -> str:
 
 def main(arguments: Sequence[str]) -> int:
     available = sorted(path.stem for path in DIRECTORY.glob("[!_]*.py"))
-    unknown = [name for name in arguments if name not in available]
+    names = available if list(arguments) == ["all"] else arguments
+    selected = {name: [] for name in names} or HEADLINES
+    unknown = [name for name in selected if name not in available]
     if unknown:
         print(f"unknown: {', '.join(unknown)}. The benchmarks are: {', '.join(available)}", file=sys.stderr)
         return 2
     load, results, interrupted = os.getloadavg()[0], [], False
     with tempfile.TemporaryDirectory(prefix="custodes-benchmarks-") as directory:
-        for name in arguments or available:
+        for name, options in selected.items():
             try:
-                results.append(execute(name, Path(directory, f"{name}.json")))
+                results.append(execute(name, options, Path(directory, f"{name}.json")))
             except KeyboardInterrupt:
                 print(f"interrupted in {name}", file=sys.stderr, flush=True)
                 interrupted = True

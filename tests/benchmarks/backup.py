@@ -120,11 +120,11 @@ def run_curl(cluster: VaultCluster, directory: Path) -> Run:
     return run(["curl", "-sSf", "--cacert", str(cluster.ca_file), "-H", f"@{header}", "-o", "/dev/null", url])
 
 
-def compare(lab: Lab, cluster: VaultCluster) -> list[tuple[Run, Run, Run]]:
+def compare(lab: Lab, cluster: VaultCluster, runs: int) -> list[tuple[Run, Run, Run]]:
     """Run the backup, the cron job and the plain download alternately."""
     return [
         (run_backup(lab, cluster), run_cron_job(lab, cluster), run_curl(cluster, lab.directory))
-        for _unused in range(RUNS)
+        for _unused in range(runs)
     ]
 
 
@@ -184,18 +184,20 @@ def measure_retention(lab: Lab) -> Iterator[Row]:
     yield Row("the same as a ratio", median_ratio, "x")
 
 
-def measure(mebibytes: int) -> Iterator[Row]:
+def measure(mebibytes: int, *, headline: bool) -> Iterator[Row]:
+    runs = 1 if headline else RUNS
     with Lab() as lab:
         note(vault_version())
         lab.moto.create_bucket(BUCKET)
-        yield from measure_retention(lab)
+        if not headline:
+            yield from measure_retention(lab)
         cluster = lab.cluster(nodes=1)
         cluster.initialize()
         seed(cluster)
         fill(cluster, SMALL_MIB)
-        small = compare(lab, cluster)
+        small = compare(lab, cluster, runs)
         fill(cluster, mebibytes)
-        large = compare(lab, cluster)
+        large = compare(lab, cluster, runs)
     label = f"backup of {mebibytes} MiB to S3"
     cron_ratio = ratio(f"{label} vs save, inspect, upload", [(backup, job) for backup, job, _get in large], SHELL_GOAL)
     yield cron_ratio
@@ -208,4 +210,5 @@ def measure(mebibytes: int) -> Iterator[Row]:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("mebibytes", nargs="?", type=int, default=512)
-    sys.exit(main(lambda: measure(parser.parse_args().mebibytes)))
+    parser.add_argument("--headline", action="store_true", help="one run of each size, and no retention")
+    sys.exit(main(lambda: measure(**vars(parser.parse_args()))))

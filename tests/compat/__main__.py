@@ -1,9 +1,9 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run the tests that depend on the server against each supported version, and print a Markdown table.
+"""Run the tests that depend on the server against the other supported versions, and print a Markdown table.
 
-    python -m compat [NAME ...]     # by default, all rows
+    python -m compat [NAME ...]     # by default, all rows but `repetitions` and the versions of `make test-all`
 
 The exit code is 0 if all tests passed, 1 if one failed, and 2 for an unknown name.
 """
@@ -28,10 +28,10 @@ SERVERS = {
     "openbao-2.7": OPENBAO_2_7,
 }
 PATTERNS = ("test_recover_*.py", "test_quorum.py", "test_vault_restore.py", "test_snapshot_backup.py", "test_escrow.py")
-SUITES = ("restores", "proofs", "upgrades", "dependencies", "rollout", "kills")
+SUITES = ("restores", "proofs", "upgrades", "dependencies", "rollout", "kills", "repetitions")
 """Test files in this directory. They choose their own servers."""
-REPEATED = ("vault-2.0", "openbao-2.7")
-"""The rows that also run test_repeated_recoveries.py."""
+BY_NAME = ("vault-1.21", "openbao-2.6", "repetitions")
+"""These rows run only on request."""
 
 
 def run_pytest(files: list[Path], environment: dict[str, str], dist: str = "loadfile") -> tuple[bool, str]:
@@ -54,7 +54,7 @@ def run_row(name: str, custom_binary: str) -> tuple[str, bool, str]:
     """Return the title of a row, and the result of `run_pytest`."""
     if name in SUITES:
         # These tests mostly wait, so all workers share them.
-        dist = "load" if name in ("kills", "dependencies") else "loadfile"
+        dist = "load" if name in ("kills", "dependencies", "repetitions") else "loadfile"
         return name, *run_pytest([TESTS / "compat" / f"test_{name}.py"], {}, dist)
     try:
         server = identify(binary(SERVERS[name]) if name in SERVERS else Path(custom_binary))
@@ -62,13 +62,11 @@ def run_row(name: str, custom_binary: str) -> tuple[str, bool, str]:
         print(error, file=sys.stderr)
         return name, False, "not run: the server is unavailable (see above)"
     files = sorted(file for pattern in PATTERNS for file in (TESTS / "integration").glob(pattern))
-    if name in REPEATED:
-        files.insert(0, TESTS / "compat" / "test_repeated_recoveries.py")
     return str(server), *run_pytest(files, {"VAULT_BIN": str(server.path)})
 
 
 def main(names: list[str]) -> int:
-    """Run the rows with these names, or all rows. Return the exit code."""
+    """Run the rows with these names, or the default rows. Return the exit code."""
     # These variables would replace the pinned versions.
     vault_binary, bao_binary, _product = (os.environ.pop(name, "") for name in ("VAULT_BIN", "BAO_BIN", "LAB_SERVER"))
     custom_binary = vault_binary or bao_binary
@@ -76,7 +74,7 @@ def main(names: list[str]) -> int:
     if set(names) - set(known):
         print(f"Unknown name. Use: {' '.join(known)}. The name custom needs VAULT_BIN.", file=sys.stderr)
         return 2
-    rows = [run_row(name, custom_binary) for name in names or known]
+    rows = [run_row(name, custom_binary) for name in names or (name for name in known if name not in BY_NAME)]
     print("\n| tested | result |\n| --- | --- |")
     for title, passed, details in rows:
         print(f"| {title} | {'' if passed else '**FAILED**: '}{details} |")

@@ -13,7 +13,7 @@ import pytest
 from integration.run_ansible import Ansible
 from lab import Lab
 from lab.binaries import PRODUCTS, server
-from lab.debian import install_programs
+from lab.debian import missing_sandbox
 from lab.processes import Server
 from lab.seed import Seed, seed
 from lab.vault import VaultCluster
@@ -54,7 +54,8 @@ def pytest_runtest_setup(item):
 @pytest.fixture(scope="session", autouse=True)
 def _sandbox():
     """Without bubblewrap, an isolated node behaves differently, so a result would depend on the order of the tests."""
-    install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
+    if missing := missing_sandbox():
+        pytest.skip(missing)
 
 
 @pytest.fixture(scope="session")

@@ -10,10 +10,13 @@ import shutil
 import subprocess
 import tempfile
 from collections.abc import Mapping
+from functools import cache
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import find_obstacle
+
 from .cache import cache_directory, locked
-from .processes import LabError
+from .processes import LabError, UnavailableError
 
 
 def debian_program(package: str, program: str, location: str = "usr/bin") -> Path:
@@ -50,19 +53,44 @@ def install_programs(packages: Mapping[str, str], users: str) -> None:
     with locked("apt"):
         problem = "this account is not root" if os.geteuid() else _run(["apt-get", "update"], "/") or _run(install, "/")
     if problem:
-        raise LabError(
-            f"{users} need {', '.join(missing)}, and the lab cannot install them: {problem}\nOn Debian or Ubuntu: "
+        raise (UnavailableError if os.geteuid() else LabError)(
+            f"{users} need {', '.join(missing)}, and the lab cannot install them: {problem}. On Debian or Ubuntu: "
             f"sudo apt-get update && sudo {' '.join(install)}"
         )
 
 
+@cache
+def missing_sandbox() -> str:
+    """Put bubblewrap on PATH. Return what this account needs for a restored node, or an empty string."""
+    if os.geteuid() == 0:
+        install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
+        return ""
+    try:
+        directory = debian_program("bubblewrap", "bwrap").parent
+    except UnavailableError as error:
+        return str(error)
+    os.environ["PATH"] += f"{os.pathsep}{directory}"
+    obstacle = find_obstacle()
+    return obstacle and f"Restored nodes need a sandbox, but {obstacle}"
+
+
+def _download(package: str, directory: str) -> str:
+    """Return the error message, if any. The system's lists may be missing or outdated, and only root updates them."""
+    if not _run(["apt-get", "download", package], directory):
+        return ""
+    lists = cache_directory() / "apt"
+    (lists / "partial").mkdir(parents=True, exist_ok=True)
+    apt = ["apt-get", "-o", f"Dir::State::Lists={lists}", "-o", f"Dir::Cache={lists}"]
+    return _run([*apt, "update", "-qq"], directory) or _run([*apt, "download", package], directory)
+
+
 def _unpack(package: str, directory: Path) -> None:
+    if not shutil.which("apt-get"):
+        raise UnavailableError(f"Without apt-get, install the programs of Debian's package {package} on PATH.")
     with tempfile.TemporaryDirectory(prefix="custodes-debian-") as name:
         # apt may download as its own user.
         Path(name).chmod(0o755)
-        problem = _run(["apt-get", "download", package], name)
-        if problem and os.geteuid() == 0:
-            problem = _run(["apt-get", "update", "-qq"], name) or _run(["apt-get", "download", package], name)
+        problem = _download(package, name)
         files = [str(file) for file in Path(name).glob("*.deb")]
         temp_path = Path(name, "unpacked")
         problem = problem or _run(["dpkg-deb", "-x", *files, str(temp_path)], name)

@@ -23,13 +23,13 @@ import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from types import TracebackType
 from typing import Any
 
 from .cache import cache_directory, locked
-from .processes import LabError, wait_for
+from .processes import LabError, UnavailableError, wait_for
 
 USER = "ops"
 """User for ssh, who can use sudo without a password."""
@@ -181,7 +181,8 @@ class Hosts:
         for host in self.hosts:
             with suppress(LabError):
                 podman("exec", host.container, "timeout", "10", "sh", "-c", _END_SESSIONS)
-        _remove(lambda owner: owner == self._owner)
+        if not missing_hosts():
+            _remove(lambda owner: owner == self._owner)
         self.hosts = []
 
     def host(self, name: str) -> Host:
@@ -351,20 +352,38 @@ def _check_uid_is_unused() -> None:
     )
 
 
+def missing_hosts() -> str:
+    """Return what this account needs to run hosts, or an empty string."""
+    needs = []
+    is_root = os.geteuid() == 0
+    if not is_root and not _has_sudo():
+        needs.append("root, or sudo without a password")
+    if (packages := _list_missing_packages()) and not (is_root and shutil.which("apt-get")):
+        needs.append(f"these packages of Debian or Ubuntu: {' '.join(packages)}")
+    return f"Hosts with systemd need {', and '.join(needs)}" if needs else ""
+
+
+@cache
+def _has_sudo() -> bool:
+    command = ["sudo", "--non-interactive", "true"]
+    return bool(shutil.which("sudo")) and not subprocess.run(command, capture_output=True, check=False).returncode
+
+
+def _list_missing_packages() -> list[str]:
+    return [
+        package for name, names in _PACKAGES.items() if not shutil.which(name, path=_PATH) for package in names.split()
+    ]
+
+
 def _install_programs() -> None:
-    """As root, install missing programs from Debian. Otherwise raise LabError with the installation command."""
-    missing = [name for name in _PACKAGES if shutil.which(name, path=_PATH) is None]
-    if not missing:
+    """As root, install missing programs from Debian. Raises UnavailableError if this account cannot run hosts."""
+    if missing := missing_hosts():
+        raise UnavailableError(missing)
+    if not (packages := _list_missing_packages()):
         return
-    packages = " ".join(_PACKAGES[name] for name in missing)
-    if os.geteuid() != 0 or shutil.which("apt-get") is None:
-        raise LabError(
-            f"Hosts with systemd need {', '.join(missing)}. On Debian or Ubuntu:\n"
-            f"    sudo apt-get update && sudo apt-get install --yes --no-install-recommends {packages}"
-        )
     with locked("apt"):
         _run("apt-get", "update", "-qq")
-        _run("apt-get", "install", "--yes", "-qq", "--no-install-recommends", *packages.split())
+        _run("apt-get", "install", "--yes", "-qq", "--no-install-recommends", *packages)
 
 
 def _bootstrap(archive: Path) -> None:

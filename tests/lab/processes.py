@@ -20,8 +20,8 @@ from typing import BinaryIO, ClassVar
 # These ports are below the ephemeral range, so no outgoing connection takes a port while its server is down. Each
 # layer of `make test` and each of its pytest-xdist workers (gw0, gw1, ...) has its own range of ports.
 _PORT_RANGE = int(os.environ.get("LAB_PORT_RANGE", "5")) + int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:])
-_FIRST_PORT = 10000 + 2000 * (_PORT_RANGE % 11)
-_PORTS = range(_FIRST_PORT, _FIRST_PORT + 2000)
+_FIRST_PORT = 10000 + 1400 * (_PORT_RANGE % 16)
+_PORTS = range(_FIRST_PORT, _FIRST_PORT + 1400)
 _PR_SET_PDEATHSIG = 1
 _POLL_SECONDS, _MAX_POLL_SECONDS = 0.05, 0.3
 

@@ -3,8 +3,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test the collection on other controllers and hosts, and print a Markdown table.
 
-    python -m matrix [NAME ...]     # by default, all rows. NAME:unit runs only the steps with that word in their name.
+    python -m matrix [NAME ...]     # NAME:unit runs only the steps with that word in their name
 
+By default, all rows run but `newest`, which is a layer of `make test-all`. That target also covers the locked
+ansible-core with Python 3.11, and Debian 12.
 Each row runs in its own copy of the checkout, and writes its output to build/matrix/NAME.log.
 The exit code is 0 if all rows passed, 1 if one failed or could not run, and 2 for an unknown name.
 """
@@ -26,13 +28,12 @@ from lab.processes import LabError
 from tools.checkout import ROOT, copy_checkout
 
 OUTPUT = ROOT / "build" / "matrix"
-CONTROLLERS = {"2.19": ("3.11", "3.13"), "2.20": ("3.13", "3.14"), "2.21": ("3.13", "3.14")}
+CONTROLLERS = {"2.19": ("3.13",), "2.20": ("3.13", "3.14"), "2.21": ("3.13", "3.14")}
 """Python versions by ansible-core series."""
 CONTROLLER_STEPS = {
     "unit": "python tests/layers.py --parallel unit-1 unit-2",
     "recovery and drill": "pytest tests/matrix/test_controller.py",
 }
-SANITY = {"sanity": "python -m tools.sanity"}
 HOST_STEPS = {
     f"`{name}`": f"python -m lab.molecule test {name}"
     for name in sorted(path.parent.name for path in ROOT.glob("molecule/*/molecule.yml"))
@@ -64,13 +65,19 @@ class Row:
 
 ROWS = {
     **{
-        f"{core}-py{python}": Row(f"ansible-core {core}, Python {python}", CONTROLLER_STEPS | SANITY, core, python)
+        f"{core}-py{python}": Row(f"ansible-core {core}, Python {python}", CONTROLLER_STEPS, core, python)
         for core, pythons in CONTROLLERS.items()
         for python in pythons
     },
     # The sanity tests of 2.22 need a package that is not on PyPI.
+    "sanity": Row("ansible-core 2.21", {"sanity": "python -m tools.sanity"}, "2.21", "3.14"),
+    "newest": Row(
+        "ansible-core 2.22",
+        {"backup and recovery": "pytest tests/matrix/test_controller.py::test_recovery"},
+        "2.22",
+        "3.13",
+    ),
     "2.22-py3.14": Row("ansible-core 2.22, Python 3.14", CONTROLLER_STEPS, "2.22", "3.14"),
-    "debian-12": Row("Debian 12 hosts", HOST_STEPS, suite="bookworm"),
     "debian-13": Row("Debian 13 hosts", HOST_STEPS, suite="trixie"),
     "python-3.9": Row("a host with Python 3.9", {"tests": "pytest tests/matrix/test_python_3_9.py"}),
     "distributions": Row(
@@ -141,7 +148,7 @@ def main(names: list[str]) -> int:
         return 2
     OUTPUT.mkdir(parents=True, exist_ok=True)
     table = "\n| row | tested | date | result |\n| --- | --- | --- | --- |"
-    for name in names or ROWS:
+    for name in names or [name for name in ROWS if name != "newest"]:
         with tempfile.TemporaryDirectory(prefix="custodes-") as directory:
             # Some tests run the Python of the checkout as another user.
             Path(directory).chmod(0o755)

@@ -9,8 +9,13 @@ import subprocess
 import sys
 
 from lab.debian import debian_program
+from lab.processes import UnavailableError
 from lab.situations import RULE_FILES
 
 if __name__ == "__main__":
-    promtool = debian_program("prometheus", "promtool")
+    try:
+        promtool = debian_program("prometheus", "promtool")
+    except UnavailableError as error:
+        print(f"Skipping check promtool: {error}")
+        sys.exit(0)
     sys.exit(subprocess.call([promtool, "check", "rules", "--lint=all", "--lint-fatal", *RULE_FILES]))

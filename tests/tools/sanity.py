@@ -28,6 +28,8 @@ HALVES = [
 ]
 """Arguments of two runs that take about the same time. They share no virtual environment, so they run side by side."""
 
+_SITE_PACKAGES = ".ansible/test/venv/sanity*/*/*/lib/*/site-packages"
+
 GET_PIP = '''"""Replacement of get-pip.py that runs pip from the wheel that comes with Python."""
 import ensurepip
 import glob
@@ -47,7 +49,7 @@ def pip_configuration() -> str:
     listing = subprocess.run(
         [sys.executable, "-m", "pip", "config", "list"], check=True, capture_output=True, text=True
     )
-    sections: dict[str, dict[str, str]] = {"global": {"quiet": "1"}}
+    sections: dict[str, dict[str, str]] = {"global": {"quiet": "1", "compile": "false"}}
     # The environment overrides files, as in pip.
     for line in sorted(listing.stdout.splitlines(), key=lambda text: text.startswith(":env:")):
         name, _equals, value = line.partition("=")
@@ -93,8 +95,6 @@ def prepare_home(home: Path) -> None:
     bootstrap = home / ".ansible" / "test" / "cache" / bootstrap_name()
     bootstrap.parent.mkdir(parents=True, exist_ok=True)
     bootstrap.write_text(GET_PIP, encoding="utf-8")
-    for site_packages in home.glob(".ansible/test/venv/sanity*/*/*/lib/*/site-packages"):
-        collect_garbage_rarely(site_packages)
 
 
 def main(arguments: list[str]) -> int:
@@ -114,6 +114,10 @@ def main(arguments: list[str]) -> int:
         version = f"{sys.version_info.major}.{sys.version_info.minor}"
         command = ["ansible-test", "sanity", "--local", "--requirements", "--python", version, "--color", "no"]
         selections = [arguments] if arguments else HALVES
+        if not arguments and not any(home.glob(_SITE_PACKAGES)):
+            subprocess.run([*command, "--prime-venvs"], cwd=target, env=environment, check=True)
+        for site_packages in home.glob(_SITE_PACKAGES):
+            collect_garbage_rarely(site_packages)
         runs = [subprocess.Popen([*command, *selection], cwd=target, env=environment) for selection in selections]
         exit_codes = [run.wait() for run in runs]
     return int(any(exit_codes))

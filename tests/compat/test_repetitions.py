@@ -12,6 +12,7 @@ from contextlib import suppress
 
 import pytest
 from lab import Lab
+from lab.binaries import OPENBAO_2_7, VAULT_2_0, binary
 from lab.playbook import make_origin
 from lab.processes import LabError, wait_for
 
@@ -36,7 +37,9 @@ def recover(origin, directory):
         assert node.client(origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value, node.name
 
 
-def test_every_recovery_ends_with_the_secret_on_every_node():
+@pytest.mark.parametrize("program", [VAULT_2_0, OPENBAO_2_7], ids=lambda program: program.name)
+def test_every_recovery_ends_with_the_secret_on_every_node(program, monkeypatch):
+    monkeypatch.setenv("VAULT_BIN", str(binary(program)))
     durations = []
     with Lab() as lab:
         origin = make_origin(lab, database=False, stabilization="10s")
@@ -49,4 +52,4 @@ def test_every_recovery_ends_with_the_secret_on_every_node():
                 log_stacks(origin.cluster)
                 pytest.fail(f"Recovery {number} of {RECOVERIES} failed. The logs are in {lab.directory}.\n{error}")
             durations.append(time.monotonic() - start_time)
-    print(f"Measured: {len(durations)} recoveries in a row, the slowest in {max(durations):.0f} s")
+    print(f"Measured: {len(durations)} recoveries of {program.title} in a row, the slowest in {max(durations):.0f} s")
