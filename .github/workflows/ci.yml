@@ -48,9 +48,12 @@ jobs:
       - run: |
           conda create --yes --quiet --override-channels --channel conda-forge --prefix "$RUNNER_TEMP/micromamba" micromamba
           echo "$RUNNER_TEMP/micromamba/bin" >>"$GITHUB_PATH"
-      # Some layers need root, and Ubuntu gives other users no sandbox. They would be skipped.
-      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make ${{ matrix.command }}
-      - run: sudo chown --recursive "$USER" ~/.cache/custodes-lab
+      # Otherwise, Ubuntu gives the runner's user no sandbox, and the integration tests are skipped.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: make ${{ matrix.command }}
+        if: matrix.command != 'matrix' && matrix.command != 'kubernetes'
+      - run: sudo chown --recursive root . && sudo env "PATH=$PATH" make ${{ matrix.command }}
+        if: matrix.command == 'matrix' || matrix.command == 'kubernetes'
 
   # The job above tests the oldest supported ansible-core (from the lock file) with a mid-range Python version.
   newest:
