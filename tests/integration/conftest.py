@@ -1,10 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Provide one lab and one read-only cluster for all tests in this directory."""
+"""Provide one lab for all tests in this directory, and a read-only cluster."""
 
 from __future__ import annotations
 
+import os
+import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -38,6 +40,13 @@ SLOWEST_TEST_FILES = (
 )
 
 
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """With `both_products(extra_on_vault=True)`, `make test` runs a test on OpenBao, and `make test-all` on both."""
+    marker = item.get_closest_marker("both_products")
+    if marker and marker.kwargs.get("extra_on_vault") and os.environ.get("LAB_SERVER") == "vault":
+        item.add_marker(pytest.mark.extra)
+
+
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run the slowest tests first, so that no worker is left running slow tests while the others are idle."""
     ranks = {name: rank for rank, name in enumerate(SLOWEST_TEST_FILES)}
@@ -64,15 +73,18 @@ def lab() -> Iterator[Lab]:
         yield running
 
 
-@pytest.fixture(scope="session")
-def cluster(lab: Lab) -> VaultCluster:
-    """Provide three voters with KMS auto-unseal. The cluster is shared, so tests must not change or kill it."""
+@pytest.fixture(scope="module")
+def cluster(lab: Lab) -> Iterator[VaultCluster]:
+    """Provide three voters with KMS auto-unseal. The tests of a file share them, and must not change or kill them."""
     cluster = lab.cluster("shared")
     cluster.initialize()
-    return cluster
+    yield cluster
+    # Idle nodes would use CPU time until the end of the run.
+    cluster.destroy()
+    shutil.rmtree(cluster.directory)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def seeded(lab: Lab, cluster: VaultCluster) -> Seed:
     """Return the seed data of the shared cluster."""
     return seed(cluster, lab)

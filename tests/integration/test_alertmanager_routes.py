@@ -251,6 +251,7 @@ def test_next_run_reloads_after_an_interrupted_run(site: Site, ansible: Ansible)
     assert site.uses(site.dest.read_bytes())
 
 
+@pytest.mark.extra
 def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_path: Path) -> None:
     names = ("receivers", "default", "critical", "watchdog", "smtp", "secrets", "group", "amtool", "url", "replace")
     variables = {f"alertmanager_routes_{name}": site.options()[name] for name in names}
@@ -314,6 +315,7 @@ def peers(site: Site, tmp_path: Path) -> Peers:
     return Peers(tmp_path / "fake", site.options()["url"])
 
 
+@pytest.mark.extra
 def test_a_drop_in_that_prevents_the_start_is_rolled_back(peers: Peers) -> None:
     drop_in = peers.directory / "drop-in.conf"
     drop_in.write_text("# previous\n")
@@ -343,6 +345,7 @@ def test_the_peers_are_applied_once_and_after_an_interrupted_run(peers: Peers) -
     assert peers.run("a:9094", "[fd00::1]:9094")[2] == ["daemon-reload", "restart"]
 
 
+@pytest.mark.extra
 def test_an_invalid_peer_is_refused_before_any_change(peers: Peers) -> None:
     invalid = {"no port": "mon-2", "an empty port": "mon-2:", "a URL": "http://mon-2:9094", "no brackets": "fd00::1"}
     cases = {case: {"alertmanager_routes_peers": ["mon-1:9094", peer]} for case, peer in invalid.items()}

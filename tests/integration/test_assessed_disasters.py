@@ -9,6 +9,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
 from lab.binaries import server
 from lab.disasters import start_worlds
 
+pytestmark = pytest.mark.extra
+
 ROWS = ("node_lost", "site_lost", "cluster_lost", "seal_key_lost", "secret_deleted", "no_login", "credentials_stolen")
 """The last disaster changes the bucket."""
 VERDICTS = {"s": "survives", "?": "unknown", "F": "fails"}
@@ -92,42 +94,44 @@ def compare(world, expected, rows):
             assert outcome == verdicts[name], (name, assessed[name]["why"])
 
 
-@pytest.mark.extra
-@pytest.mark.both_products
+def on_both_products(*values):
+    return pytest.param(*values, marks=pytest.mark.both_products)
+
+
 @pytest.mark.parametrize(
-    ("kind", "history", "expected"),
+    ("kind", "history", "expected", "disasters"),
     [
-        ("one", unprotected, "FFFFF?F"),
-        ("one", locked_and_escrowed, "Fssssss"),
-        ("one", rekeyed_after_the_escrow, "Fss?ssF"),
-        ("static", static_key_rotated, "F??F??F"),
-        ("one", without_a_kit, "FssFssF"),
-        ("one", without_places, "F?sFs?F"),
-        ("one", old_manifest_and_fresh_cron, "FFFFFsF"),
-        ("one", stopped_backups, "FFFFFsF"),
-        ("one", shared_prefix, "FFFFF?F"),
-        ("no-shares", without_a_kit, "FssF??F"),
-        ("transit", transit_in_the_site, "FFsFssF"),
-        ("shamir", rekeyed_to_the_same_numbers, "F??s??F"),
-        ("shamir", protected, "FsssssF"),
-        ("three", protected, "sssFssF"),
+        ("one", unprotected, "FFFFF?F", ROWS),
+        on_both_products("one", locked_and_escrowed, "Fssssss", ROWS),
+        on_both_products("one", rekeyed_after_the_escrow, "Fss?ssF", ("cluster_lost", "secret_deleted")),
+        ("static", static_key_rotated, "F??F??F", ("seal_key_lost",)),
+        on_both_products("one", without_a_kit, "FssFssF", ("no_login", "secret_deleted")),
+        on_both_products("one", without_places, "F?sFs?F", ("cluster_lost", "secret_deleted")),
+        ("one", old_manifest_and_fresh_cron, "FFFFFsF", ("cluster_lost", "secret_deleted", "no_login")),
+        ("one", stopped_backups, "FFFFFsF", ("cluster_lost", "secret_deleted")),
+        ("no-shares", without_a_kit, "FssF??F", ("cluster_lost",)),
+        on_both_products("transit", transit_in_the_site, "FFsFssF", ("site_lost", "cluster_lost", "secret_deleted")),
+        on_both_products("shamir", rekeyed_to_the_same_numbers, "F??s??F", ("seal_key_lost",)),
+        ("shamir", protected, "FsssssF", ("cluster_lost", "secret_deleted", "credentials_stolen")),
+        on_both_products("three", protected, "sssFssF", ("node_lost", "site_lost", "seal_key_lost")),
     ],
-    ids=lambda value: getattr(value, "__name__", value),
+    ids=lambda value: getattr(value, "__name__", None),
 )
-def test_no_verdict_is_wrong(worlds, tmp_path, kind, history, expected):
+def test_no_verdict_is_wrong(worlds, tmp_path, kind, history, expected, disasters):
+    """Compare every verdict, and cause those disasters whose outcome depends on this cluster and its history."""
     if server().product != "OpenBao" and kind in ("static", "no-shares"):
         pytest.skip("Only OpenBao has a static seal, and can do without recovery keys.")
     if history is without_places and server().version.startswith("1."):
         pytest.skip("Vault 1 always generates a root token from key shares.")
     world = worlds(kind).reset(tmp_path)
     history(world, worlds)
-    compare(world, expected, ROWS)
+    compare(world, expected, disasters)
 
 
 def test_a_locked_bucket_survives_a_thief_and_the_recovery_reports_the_theft(worlds, tmp_path):
     world = worlds("one").reset(tmp_path)
     world.locked()
-    compare(world, "FssFsss", ("secret_deleted", "credentials_stolen"))
+    compare(world, "FssFsss", ("credentials_stolen",))
     assert "tampered with" in world.outcome.record["required_actions"][0]
     assert "store_tampered" in world.assess()
 
@@ -135,6 +139,6 @@ def test_a_locked_bucket_survives_a_thief_and_the_recovery_reports_the_theft(wor
 def test_a_shared_prefix_is_refused_before_any_change(worlds, tmp_path):
     world = worlds("one").reset(tmp_path)
     shared_prefix(world, worlds)
-    compare(world, "FFFFF?F", ("cluster_lost",))
+    compare(world, "FFFFF?F", ("secret_deleted", "cluster_lost"))
     assert (world.outcome.failed_step, world.cluster.nodes[0].health()) == (Step.CHOOSE, 501)
     assert world.recover(world.store, {"token": world.origin.root_token}, snapshot="ours.snap")

@@ -31,6 +31,7 @@ def world(worlds, tmp_path):
     return worlds("one").reset(tmp_path)
 
 
+@pytest.mark.extra
 def test_playbook_writes_the_report_and_nothing_else(world, tmp_path):
     world.cron()
     cluster, s3, bucket = world.cluster, world.s3.s3(), world.store["bucket"]

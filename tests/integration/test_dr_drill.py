@@ -144,6 +144,7 @@ def full_drill(site: DrillLab, tmp_path_factory: pytest.TempPathFactory) -> Full
     return FullDrill(run, directory, metrics, damaged, [node.health() for node in site.dr.nodes])
 
 
+@pytest.mark.extra
 def test_drill_runs_all_parts(site: DrillLab, full_drill: FullDrill, capsys: pytest.CaptureFixture[str]) -> None:
     record = read_newest_record(full_drill.directory)
     assert (record["mode"], record["outcome"], record["verdict"]) == ("drill", "completed", "passed")
@@ -161,12 +162,14 @@ def test_drill_runs_all_parts(site: DrillLab, full_drill: FullDrill, capsys: pyt
     assert "renewal without the CA failed with status 1" in find_part(record, "certificates")["evidence"]
 
 
+@pytest.mark.extra
 def test_drill_writes_metrics_and_calls_its_hooks(site: DrillLab, full_drill: FullDrill) -> None:
     pattern = r'^custodes_drill_last_passed_timestamp_seconds{part="(\w+)"} [1-9]'
     assert re.findall(pattern, full_drill.metrics.read_text(), re.M) == sorted([*site.parts, "watchers"])
     assert [len(site.lab.receiver.arrived(f"hook-{name}")) for name in ("start", "end")] == [1, 1]
 
 
+@pytest.mark.extra
 def test_drill_leaves_no_secrets_behind(site: DrillLab, full_drill: FullDrill) -> None:
     assert full_drill.dr_health == [501, 501, 501], "the DR cluster is empty again"
     assert not (full_drill.directory / "dr-cluster.restored").exists()
@@ -177,6 +180,7 @@ def test_drill_leaves_no_secrets_behind(site: DrillLab, full_drill: FullDrill) -
     assert all(secret not in file.read_text() for file in full_drill.directory.rglob("*.json"))
 
 
+@pytest.mark.extra
 def test_drill_skips_a_damaged_snapshot(full_drill: FullDrill) -> None:
     findings = join_findings(read_newest_record(full_drill.directory))
     assert f"Snapshot {full_drill.damaged_snapshot} cannot be used" in findings

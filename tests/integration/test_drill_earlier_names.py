@@ -63,12 +63,13 @@ def test_own_drill_with_the_earlier_states(tmp_path):
     jsonschema.validate(json.loads(next((tmp_path / "records").glob("drill-*.json")).read_text()), SCHEMA)
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize(
     ("parts", "arguments", "scope"),
     [
         (["logs", "alerting", "monitoring"], ["--tags", "alerting,watchers"], ["alerting", "monitoring"]),
-        pytest.param(["alerting", "monitoring"], ["--skip-tags", "watchers"], ["alerting"], marks=pytest.mark.extra),
-        pytest.param(["watchers"], [], ["monitoring"], marks=pytest.mark.extra),
+        (["alerting", "monitoring"], ["--skip-tags", "watchers"], ["alerting"]),
+        (["watchers"], [], ["monitoring"]),
     ],
 )
 def test_earlier_part_name_selects_the_part(tmp_path, alertmanager, parts, arguments, scope):

@@ -90,6 +90,7 @@ def test_wrong_token_is_told_from_a_missing_policy(in_memory):
         read("s.aaaaaaaaaaaaaaaaaaaaaaaa")
 
 
+@pytest.mark.extra
 def test_token_with_one_use_is_enough(cluster, tmp_path):
     assert take_snapshot(connect(cluster, create_token(cluster, num_uses=1)), tmp_path, 30).path.exists()
     vault = {"url": cluster.addresses[-1], "ca_cert": str(cluster.ca_file), "token": create_token(cluster, num_uses=1)}

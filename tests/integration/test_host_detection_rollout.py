@@ -115,6 +115,7 @@ def test_successful_rollout_runs_in_batches(fleet: Fleet) -> None:
     assert "Findings: 10 high, 10 info." in result.output
 
 
+@pytest.mark.extra
 def test_invalid_option_stops_the_rollout_after_the_summary_of_the_first_host(fleet: Fleet) -> None:
     result = fleet.run(["good"] * 10, host_detection_state="away")
     assert result.rc != 0
@@ -124,6 +125,7 @@ def test_invalid_option_stops_the_rollout_after_the_summary_of_the_first_host(fl
     assert len(result.unfinished) == 10
 
 
+@pytest.mark.extra
 def test_continues_after_a_few_failures_and_retries_failed_hosts_with_limit(fleet: Fleet) -> None:
     outcomes = ["good", "good", "failed", "good", "unreachable", "good", "good", "good", "good", "good"]
     result = fleet.run(outcomes, host_detection_batches=[1, "100%"], host_detection_max_fail_percentage=30)

@@ -22,6 +22,8 @@ from lab.restored import node_options
 from lab.seed import seed
 from lab.terminal import Terminal
 
+pytestmark = pytest.mark.extra
+
 PASSWORD = "pass {{ word }} ä"
 READ_LOST_WINDOW = """
 path "sys/audit" { capabilities = ["read", "sudo"] }
@@ -141,7 +143,6 @@ def test_a_moved_kit_recovers_the_cluster_without_an_argument(lab, tmp_path, req
     assert f"task path: {ROOT}" not in finished.output
 
 
-@pytest.mark.extra
 def test_the_rehearsal_of_the_guide_keeps_its_own_records(lab, tmp_path, request):
     """The emptied node of the source cluster is the spare node."""
     origin = make_origin(lab, "kit-rehearsal", nodes=1, awskms=False, database=False)
@@ -158,7 +159,6 @@ def test_the_rehearsal_of_the_guide_keeps_its_own_records(lab, tmp_path, request
     assert not (kit / "vault-recovery").exists()
 
 
-@pytest.mark.extra
 def test_a_single_secret_comes_back_with_a_typed_token(lab, tmp_path, request):
     origin = make_origin(lab, "kit-secret", nodes=1, awskms=False, database=False)
     request.addfinalizer((cluster := origin.cluster).destroy)
@@ -180,7 +180,6 @@ def test_a_single_secret_comes_back_with_a_typed_token(lab, tmp_path, request):
     assert (kit / "vault-secrets/record.jsonl").exists()
 
 
-@pytest.mark.extra
 def test_the_lost_window_needs_a_token_only_for_the_repair(lab, tmp_path, request):
     origin = make_origin(lab, "kit-window", nodes=1, awskms=False, database=False)
     request.addfinalizer((cluster := origin.cluster).destroy)
@@ -212,7 +211,6 @@ def test_the_lost_window_needs_a_token_only_for_the_repair(lab, tmp_path, reques
     assert origin.root_token not in finished.output
 
 
-@pytest.mark.extra
 @pytest.mark.openbao
 def test_the_quorum_recovery_asks_for_a_token_to_promote_non_voters(lab, tmp_path, request):
     cluster = lab.cluster("kit-quorum", nodes=3, awskms=False, start=False)

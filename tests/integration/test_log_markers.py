@@ -78,6 +78,7 @@ def test_the_playbook_fails_for_the_backend_without_the_line(tmp_path: Path) -> 
     assert f"msg: second did not return the line {(tmp_path / 'first').read_text().split()[-1]}" in result.flat_output
 
 
+@pytest.mark.extra
 def test_the_playbook_writes_a_manifest(tmp_path: Path) -> None:
     manifest = tmp_path / "map.yml"
     outputs = {

@@ -142,6 +142,7 @@ def secondary(site: Site) -> Site:
     return site
 
 
+@pytest.mark.extra
 def test_a_secondary_monitors_the_primary_with_fewer_rules(secondary: Site) -> None:
     assert set(alerts(secondary.prometheus)) == set(secondary.files()) == {"monitoring-health.yml"}
     dashboard = json.loads((secondary.rules.with_name("grafana") / "security-infrastructure.json").read_text())
@@ -174,12 +175,9 @@ def test_a_second_run_changes_nothing_and_does_not_reload(secondary: Site) -> No
     assert secondary.prometheus.loaded_at() == before
 
 
-Cases = dict[str, tuple[dict[str, Any], str]]
-SECRET_OPTIONS: Cases = {
+REFUSED_OPTIONS = {
     "secret": ({"targets": {}, "scrape_options": {"node": {"basic_auth": {"password": SECRET}}}}, "contains a secret"),
     "runbook": ({"runbook_url": f"https://wiki:{SECRET}@wiki/"}, "monitoring_rules_runbook_url contains a secret"),
-}
-INVALID_OPTIONS: Cases = {
     "component": ({"components": ["valut"]}, "value of monitoring_rules_components must be one or more of"),
     "promtool": ({"promtool": "/nowhere/promtool"}, "Cannot run /nowhere/promtool"),
     "authority": ({"ca_cert": "/nowhere/ca.pem"}, "Cannot use the CA certificates /nowhere/ca.pem"),
@@ -190,17 +188,17 @@ INVALID_OPTIONS: Cases = {
 }
 
 
-@pytest.mark.parametrize(
-    "cases", [SECRET_OPTIONS, pytest.param(INVALID_OPTIONS, marks=pytest.mark.extra)], ids=["secret", "invalid"]
-)
-def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, cases: Cases) -> None:
+@pytest.mark.extra
+def test_refused_options_change_neither_files_nor_prometheus(secondary: Site) -> None:
     before, loaded = secondary.files(), secondary.prometheus.loaded_at()
     changed = {
         case: {f"monitoring_rules_{name}": value for name, value in overrides.items()}
-        for case, (overrides, _message) in cases.items()
+        for case, (overrides, _message) in REFUSED_OPTIONS.items()
     }
     messages = refusals(secondary.playbook, "monitoring_rules", changed)
-    assert [case for case, (_overrides, message) in cases.items() if message not in messages[case]] == [], messages
+    assert [case for case, (_overrides, message) in REFUSED_OPTIONS.items() if message not in messages[case]] == [], (
+        messages
+    )
     assert SECRET not in str(messages)
     assert secondary.files() == before
     assert secondary.prometheus.loaded_at() == loaded
@@ -221,11 +219,12 @@ CHANGED_AND_NEW_FILES = {
 }
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize(
     "overrides",
     [
         pytest.param(CHANGED_AND_NEW_FILES, id="written"),
-        pytest.param({"monitoring_rules_state": "absent"}, id="removed", marks=pytest.mark.extra),
+        pytest.param({"monitoring_rules_state": "absent"}, id="removed"),
     ],
 )
 def test_files_that_prometheus_rejects_are_rolled_back(secondary: Site, overrides: dict[str, Any]) -> None:
@@ -264,6 +263,7 @@ def test_the_role_removes_its_files(secondary: Site) -> None:
     assert count_changes(secondary.converge(monitoring_rules_state="absent")) == 0
 
 
+@pytest.mark.extra
 def test_the_manifest_for_kubernetes_has_the_same_rules(site: Site, tmp_path: Path) -> None:
     play = tmp_path / "play.json"
     role = {"name": "custodes.security_dr.monitoring_rules", "tasks_from": "kubernetes"}
@@ -410,9 +410,10 @@ def test_the_time_budget_uses_the_configured_intervals(rendered: Path) -> None:
     assert (expected["prometheus"], expected["node"]) == ("vector(2)", "vector(0)")
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize(
     ("release", "name"),
-    [pytest.param("fec4a4d", "HostDetectionBlind", marks=pytest.mark.extra), ("38bdca7f", "HostDetectionBlindSpots")],
+    [("fec4a4d", "HostDetectionBlind"), ("38bdca7f", "HostDetectionBlindSpots")],
 )
 def test_routes_and_silences_survive_an_upgrade(site: Site, tmp_path: Path, release: str, name: str) -> None:
     """Upgrade the rule file that the role of a release wrote. The collection does not manage this Alertmanager."""

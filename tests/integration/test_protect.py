@@ -241,6 +241,7 @@ def test_each_login_does_its_job_and_nothing_else(user, tmp_path):
         recovery.request("GET", "sys/storage/raft/snapshot")
 
 
+@pytest.mark.extra
 def test_a_stopped_second_site_gets_the_agent_and_the_kit_gets_the_failover(user):
     """The host of site B is simulated."""
     standby = Host("b", {"vault_api_addr": "https://b.example.com:8200"}, {**user.host.facts, "server": {}})
@@ -283,6 +284,7 @@ def test_a_new_kit_leaves_the_login_of_the_old_kit_valid(user):
     assert check_secret(user.log_in(old), CANARY).readable
 
 
+@pytest.mark.extra
 def test_identical_objects_are_adopted_and_the_role_keeps_the_mark(user):
     user.protect()
     text = approle.plan_snapshot_policy(user.root, "auth/custodes/role/recovery")
@@ -358,6 +360,7 @@ def test_refusals_and_check_mode_change_nothing(user):
     assert "Uploads" not in user.s3.list_multipart_uploads(Bucket=user.bucket)
 
 
+@pytest.mark.extra
 def test_the_permissions_that_the_error_lists_are_enough(user):
     with pytest.raises(ProtectionError) as refusal:
         user.protect(token=create_token(user, 'path "none" { capabilities = ["read"] }'))
@@ -371,6 +374,7 @@ def create_token(user, policy):
     return user.root.request("POST", "auth/token/create", json={"policies": ["admin"]})["auth"]["client_token"]
 
 
+@pytest.mark.extra
 def test_the_usual_policy_of_an_administrator_is_enough_for_every_verdict(user, tmp_path):
     token = create_token(user, ADMINISTRATOR_POLICY)
     result = user.protect(token=token)
@@ -444,7 +448,7 @@ def count_days(samples):
     return {key: value and round((value - time.time()) / 86400) for key, value in samples.items()}
 
 
-@pytest.mark.both_products
+@pytest.mark.both_products(extra_on_vault=True)
 def test_the_backup_and_the_assessment_see_the_deadlines_of_the_pki(user, pki):
     for name in ("root", "team/issuing", "empty"):
         pki.mount(name, default_lease_ttl="240h")
@@ -517,7 +521,7 @@ def test_the_backup_and_the_assessment_see_the_deadlines_of_the_pki(user, pki):
     assert {one["id"] for one in pki.assess({"token": user.root.token})} == {"pki_issuer_expires"}
 
 
-@pytest.mark.both_products
+@pytest.mark.extra
 def test_a_pki_mount_that_the_policy_lacks_is_not_seen_until_the_next_run(user, pki):
     result, namespace = user.protect(), ""
     if server().product == "OpenBao":
@@ -570,6 +574,7 @@ def test_an_agent_keeps_one_secret_id_after_a_failed_run_and_a_reinstallation(us
     assert [is_valid(one) for one in (abandoned, held, other)] == [False, True, True]
 
 
+@pytest.mark.extra
 def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
     assert any("Nobody is notified" in note for note in user.protect()["controller"]["notes"])
     with Receiver() as receiver:
@@ -585,6 +590,7 @@ def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
     assert not any("Nobody is notified" in note for note in result["controller"]["notes"])
 
 
+@pytest.mark.extra
 def test_the_kit_can_have_its_own_key(user):
     """The simulated S3 accepts any secret key."""
 
@@ -606,6 +612,7 @@ def test_an_empty_answer_copies_no_credentials_of_the_controller(user):
     assert result["hosts"][user.host.name]["snapshot"]["vault_snapshot_credentials"] == {}
 
 
+@pytest.mark.extra
 def test_a_missing_sandbox_leaves_the_snapshot_unproven_without_asking_for_shares(user, monkeypatch):
     monkeypatch.setenv("PATH", "/nonexistent")
     verdict = proof.prove(user.protect()["proof"], LocalNode, {})
@@ -613,6 +620,7 @@ def test_a_missing_sandbox_leaves_the_snapshot_unproven_without_asking_for_share
     assert "bubblewrap" in verdict.text
 
 
+@pytest.mark.extra
 def test_each_host_gets_the_address_of_its_own_node(cluster):
     client, expected = connect(cluster, cluster.root_token), [node.address for node in cluster.nodes]
     hosts = [inspect(node, "127.0.0.1" if number else "localhost") for number, node in enumerate(cluster.nodes[:2])]

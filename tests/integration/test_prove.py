@@ -66,6 +66,7 @@ def test_each_disaster_is_proven_until_the_keys_change(worlds, tmp_path):
     assert not world.assess()["no_login"]["proven_at"]
 
 
+@pytest.mark.extra
 @pytest.mark.both_products
 def test_a_rotated_seal_key_needs_a_later_restore_and_a_failed_proof_counts(worlds, tmp_path):
     world = worlds("transit").reset(tmp_path)
@@ -95,6 +96,7 @@ def test_a_rotated_seal_key_needs_a_later_restore_and_a_failed_proof_counts(worl
     assert observe() == ("survives", False)
 
 
+@pytest.mark.extra
 @pytest.mark.openbao
 def test_a_canary_in_a_namespace_is_proven_and_recovered(worlds, tmp_path):
     world = worlds("one").reset(tmp_path)
@@ -147,6 +149,7 @@ def with_ldap(lab, tmp_path):
         yield world
 
 
+@pytest.mark.extra
 def test_the_playbook_names_the_mounts_that_openbao_2_7_breaks(with_ldap, tmp_path):
     world, new = with_ldap, str(binary(OPENBAO_2_7))
     variables = {

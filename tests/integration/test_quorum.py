@@ -229,7 +229,7 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     assert list(loss.origin.cluster.directory.glob("*/data/custodes-backup-*")) == []
 
 
-@pytest.mark.both_products
+@pytest.mark.both_products(extra_on_vault=True)
 def test_recover_after_the_loss_of_two_nodes_and_their_data(kms_cluster: QuorumLoss, tmp_path: Path) -> None:
     loss, origin = kms_cluster, kms_cluster.origin
     loss.destroy_nodes()
@@ -268,6 +268,7 @@ def test_a_sealed_majority_has_not_lost_the_quorum(shamir: QuorumLoss, ansible: 
     assert f"A majority of the 3 voters is alive ({sealed_summary})" in shamir.run_preflight(ansible, lost)["msg"]
 
 
+@pytest.mark.extra
 def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible: Ansible, tmp_path: Path) -> None:
     cluster = shamir.origin.cluster
     cluster.start()
@@ -296,6 +297,7 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible
         assert (backup / "vault.db").is_file(), node.name
 
 
+@pytest.mark.extra
 def test_failures_on_hosts_stop_the_recovery_before_the_next_change(lab: Lab, tmp_path: Path) -> None:
     loss = start(lab, "quorum-faults", awskms=False)
     first, second = sorted(loss.lost, key=loss.origin.cluster.nodes.index)

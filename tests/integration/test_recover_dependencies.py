@@ -81,6 +81,7 @@ def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_uplo
     assert finished.record["postcheck"]["unchecked"] == []
 
 
+@pytest.mark.extra
 def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     lab: Lab, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:

@@ -66,6 +66,7 @@ def test_nodes_that_cannot_restart_continue_and_can_be_recovered_again(lose_clus
     assert json.loads(manifest.read_text())["cluster_name"] == name
 
 
+@pytest.mark.extra
 @pytest.mark.both_products
 def test_run_that_is_killed_before_it_records_the_id_continues(lose_cluster):
     cluster, name, _token, recovery = lose_cluster(nodes=2, awskms=False)
@@ -77,6 +78,7 @@ def test_run_that_is_killed_before_it_records_the_id_continues(lose_cluster):
     assert read_names(cluster) == [name] * 2
 
 
+@pytest.mark.extra
 @pytest.mark.vault
 def test_auto_unseal_continues_with_key_shares_after_a_kill_during_the_restore(lose_cluster):
     cluster, name, token, recovery = lose_cluster(nodes=1, awskms=True)

@@ -28,6 +28,7 @@ def orphans():
         _signal(pid, signal.SIGKILL)
 
 
+@pytest.mark.extra
 def test_recovery_finishes_after_lost_keys_an_orphaned_worker_and_a_killed_leader(origin, orphans, tmp_path):
     (node,) = origin.cluster.nodes
     playbook = origin.playbook(tmp_path, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)

@@ -28,6 +28,7 @@ def recovery_on(lab, origin, target, directory):
     return Recovery.of(replace(origin, cluster=target, inventory=lab.inventory(target)), directory)
 
 
+@pytest.mark.extra
 def test_listener_that_requires_client_certificates(lab, origin, tmp_path):
     target = lab.cluster("mutual", nodes=1, awskms=False, start=False)
     (node,) = target.nodes
@@ -58,7 +59,8 @@ def test_listener_that_requires_client_certificates(lab, origin, tmp_path):
     target.stop()
 
 
-@pytest.mark.parametrize("auto_unseal", [False, pytest.param(True, marks=pytest.mark.extra)])
+@pytest.mark.extra
+@pytest.mark.parametrize("auto_unseal", [False, True])
 def test_nodes_without_retry_join_are_joined(lab, origin, tmp_path, auto_unseal):
     if auto_unseal:
         origin = make_origin(lab, "unjoined-source", nodes=1, database=False)

@@ -27,7 +27,8 @@ def is_untouched(origin):
     return node.health() == 501 and not node.config_file.with_name("recovery.lock").exists()
 
 
-@pytest.mark.parametrize("fault", [pytest.param("unreachable", marks=pytest.mark.extra), "no unit"])
+@pytest.mark.extra
+@pytest.mark.parametrize("fault", ["unreachable", "no unit"])
 def test_stop_command_that_cannot_work_is_found_before_a_change(origin, tmp_path, fault):
     """A script simulates systemctl on a host without the unit."""
     (systemctl := tmp_path / "systemctl").write_text(

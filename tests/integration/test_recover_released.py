@@ -22,13 +22,14 @@ def origin(lab):
     origin.cluster.destroy()
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize(
     ("commit", "steps", "is_restored"),
     [
         ("fec4a4d", 3, False),
-        pytest.param("38bdca7f", 5, False, marks=pytest.mark.extra),
+        ("38bdca7f", 5, False),
         ("fec4a4d", 4, True),
-        pytest.param("eaeefc41", 6, True, marks=pytest.mark.extra),
+        ("eaeefc41", 6, True),
     ],
     ids=["temporary cluster", "restore begun", "restore begun and applied", "restore done"],
 )

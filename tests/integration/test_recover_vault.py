@@ -417,6 +417,7 @@ def test_replaces_the_data_of_a_copy_even_if_it_advertises_the_origin_address(
         assert node.client(serving.root_token).read("kv1/later")["data"] == {"written": "after the snapshot"}
 
 
+@pytest.mark.extra
 @pytest.mark.vault
 def test_generates_root_tokens_from_key_shares_without_a_login(serving: Origin, tmp_path: Path) -> None:
     """The safety snapshot needs a token for the target cluster. The canaries need a token for the restored cluster."""

@@ -74,15 +74,17 @@ def return_to_the_kms(world, seal):
     cluster.restart()
 
 
-@pytest.mark.both_products
 @pytest.mark.parametrize(
     "kind",
-    ["one", *(pytest.param(kind, marks=pytest.mark.extra) for kind in ("three", "three-static", "three-transit"))],
+    [
+        "one",
+        pytest.param("three", marks=[pytest.mark.extra, pytest.mark.vault]),
+        pytest.param("three-static", marks=[pytest.mark.extra, pytest.mark.openbao]),
+        pytest.param("three-transit", marks=[pytest.mark.extra, pytest.mark.both_products]),
+    ],
 )
 def test_the_last_write_comes_back_and_the_cluster_returns_to_a_kms(worlds, tmp_path, kind):
     is_openbao = server().product == "OpenBao"
-    if kind == "three-static" and not is_openbao:
-        pytest.skip("Only OpenBao has a static seal.")
     world = escrowed_world(worlds, kind, tmp_path)
     cluster, seal = world.cluster, world.cluster.seal
     cluster.client().sys.rotate_encryption_key()
@@ -147,7 +149,6 @@ def test_the_shares_of_its_day_open_later_snapshots_until_the_root_key_changes(w
 
 
 @pytest.mark.extra
-@pytest.mark.both_products
 def test_after_a_new_root_key_the_assessment_and_the_recovery_end_at_the_escrow_snapshot(worlds, tmp_path):
     world = escrowed_world(worlds, "one", tmp_path)
     world.root_key_rotated()

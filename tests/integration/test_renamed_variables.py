@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 
+import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import VARIABLES
 from lab.drill_records import sample_records
 from lab.playbook import ROOT, Playbook
@@ -15,6 +16,7 @@ from tools.checkout import role_defaults
 ROLES = ("dr_drill", "fluent_bit", "trust_store", "vault_recovery", "watchdog")
 
 
+@pytest.mark.extra
 def test_earlier_role_variables_are_used_with_a_warning(tmp_path):
     defaults = {name: value for role in ROLES for name, value in role_defaults(role).items()}
     renamed = {old: new for old, new in VARIABLES.items() if new in defaults}
@@ -40,6 +42,7 @@ def test_earlier_role_variables_are_used_with_a_warning(tmp_path):
     assert [old for old in renamed if f"{old} is deprecated" not in finished.flat_output] == []
 
 
+@pytest.mark.extra
 def test_the_earlier_playbook_and_variable_detect_a_deleted_record(tmp_path):
     records = tmp_path / "records"
     records.mkdir()

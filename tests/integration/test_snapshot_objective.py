@@ -16,7 +16,7 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Deployed
 from tools.checkout import ROOT
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.extra
 
 
 @pytest.mark.parametrize("overridden", [False, True], ids=["vault_store", "vault_snapshot_destinations"])

@@ -97,6 +97,7 @@ def node(lab, shell, tmp_path):
     cluster.destroy()
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("text", sorted(DIAGNOSIS))
 def test_a_diagnosis_command_answers(cluster, shell, text):
     shell.connect(cluster)

@@ -221,8 +221,9 @@ def test_hooks_learn_of_a_removal(debian: Debian, pki: Callable[[str], Authority
         debian.apply(("old", old, "absent"))
 
 
+@pytest.mark.extra
 @needs_keytool
-@pytest.mark.parametrize("kind", ["PKCS12", pytest.param("JKS", marks=pytest.mark.extra)])
+@pytest.mark.parametrize("kind", ["PKCS12", "JKS"])
 def test_manages_roots_in_a_java_keystore(tmp_path: Path, pki: Callable[[str], Authority], kind: str) -> None:
     password, path = tmp_path / "password", tmp_path / "trust"
     password.write_text("changeit\n")

@@ -27,6 +27,7 @@ def run_role(tmp_path, role, tasks_from, variables, *more_tasks):
     assert finished.rc == 0, finished.output
 
 
+@pytest.mark.extra
 def test_fluent_bit_keeps_the_defaults_of_an_earlier_manifest(tmp_path):
     manifest = tmp_path / "manifest.yml"
     shutil.copy(ROOT / "tests/released/fec4a4d/fluent_bit/manifest.txt", manifest)

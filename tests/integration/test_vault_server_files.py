@@ -102,6 +102,7 @@ def test_systemd_reads_every_value_unchanged(rendered: dict[str, str], tmp_path:
     assert environments["vault.env"]["NUMBER"] == "8"
 
 
+@pytest.mark.extra
 def test_vault_starts_on_an_ipv6_address(rendered: dict[str, str], node: VaultNode) -> None:
     config = rendered["loopback"]
     assert f'cluster_addr  = "https://[::1]:{node.cluster_port}"' in config

@@ -106,6 +106,7 @@ def make_directory(path: Path, mode: int) -> Path:
     return path
 
 
+@pytest.mark.extra
 def test_only_a_verified_program_in_a_directory_of_root_runs(
     tmp_path: Path, root_only: Path, binary: Path, archive: Path
 ) -> None:

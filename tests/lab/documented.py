@@ -296,7 +296,7 @@ def _named_tags(arguments: Sequence[str]) -> Iterator[str]:
 @functools.cache
 def _modules_in_pages() -> frozenset[str]:
     """Return the modules of all ad hoc commands, so that ansible-doc starts only once for them."""
-    pattern = re.compile(rf" -m ({re.escape(COLLECTION)}\w+)")
+    pattern = re.compile(r"\bansible .*? -m ([\w.]+)")
     return frozenset(module for page in pages() for module in pattern.findall(page.read_text()))
 
 
