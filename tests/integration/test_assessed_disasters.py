@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Build an estate, assess it, cause the disaster of each row that survives or fails, and compare."""
+"""Build an estate, assess it, cause disasters, and compare their outcomes with the verdicts."""
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions

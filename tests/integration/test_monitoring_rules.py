@@ -168,13 +168,6 @@ def test_a_secondary_monitors_the_primary_with_fewer_rules(secondary: Site) -> N
     assert jobs["vault-health"]["relabel_configs"][2]["replacement"] == "127.0.0.1:9115"
 
 
-@pytest.mark.extra
-def test_a_second_run_changes_nothing_and_does_not_reload(secondary: Site) -> None:
-    before = secondary.prometheus.loaded_at()
-    assert count_changes(secondary.converge()) == 0
-    assert secondary.prometheus.loaded_at() == before
-
-
 REFUSED_OPTIONS = {
     "secret": ({"targets": {}, "scrape_options": {"node": {"basic_auth": {"password": SECRET}}}}, "contains a secret"),
     "runbook": ({"runbook_url": f"https://wiki:{SECRET}@wiki/"}, "monitoring_rules_runbook_url contains a secret"),

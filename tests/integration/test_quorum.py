@@ -268,7 +268,6 @@ def test_a_sealed_majority_has_not_lost_the_quorum(shamir: QuorumLoss, ansible: 
     assert f"A majority of the 3 voters is alive ({sealed_summary})" in shamir.run_preflight(ansible, lost)["msg"]
 
 
-@pytest.mark.extra
 def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible: Ansible, tmp_path: Path) -> None:
     cluster = shamir.origin.cluster
     cluster.start()
