@@ -6,4 +6,5 @@ minor_changes:
 bugfixes:
   - A failed restore test or ``prove_vault`` ends an earlier proof, in every playbook and in the timer of the restore test.
   - The restore test compares the numbers of secrets with the last test on any host.
+  - protect_vault - replace an escrow snapshot that is damaged, or that has failed in ``prove_vault``.
   - prove_vault - use the recovery's stores, namespace and choice of the snapshot and of the escrow snapshot.

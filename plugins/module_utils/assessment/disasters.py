@@ -210,7 +210,7 @@ def lose_seal_key(estate: Estate) -> Verdict:
     if not cluster.shares:
         why = f"Only an escrow snapshot opens without the key of the {cluster.seal} seal. It needs recovery key shares"
         return Verdict(FAILS, ALL, f"{why}, and the cluster has none.", fixes.create_recovery_keys())
-    why += " No store has an escrow snapshot. If another one does, set vault_escrow_stores."
+    why += " No store has a usable escrow snapshot. If another one does, set vault_escrow_stores."
     return Verdict(FAILS, ALL, why, fixes.escrow())
 
 
@@ -312,4 +312,4 @@ def _require_latest(estate: Estate, best: Verdict) -> Verdict:
     if latest.verdict == SURVIVES:
         return best
     usable = next(one for one in estate.stores if judge_restore(estate, one).verdict == SURVIVES)
-    return replace(latest, why=f"{latest.why} For a usable snapshot, recover from {usable.label} alone.")
+    return replace(latest, why=f"{latest.why} The snapshot in {usable.label} is usable, but may have older data.")

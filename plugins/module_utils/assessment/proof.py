@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ..backup.evidence import summarize
-from ..backup.proven import ESCROW, LOGIN, SECRET, SHARES, Trial, judge, make_trial
+from ..backup.proven import COUNTS, ESCROW, LOGIN, SECRET, SHARES, Trial, judge, make_trial
 from ..base.times import format_utc
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import describe_rotation, get_passport
@@ -26,6 +26,8 @@ def add_restores(estate: Estate, snapshot: Snapshot, verdict: Verdict) -> Verdic
     passport = {**snapshot.passport, "newer_key_id": get_passport(_summarize_today(estate))["newer_key_id"]}
     subject = summarize({**snapshot.manifest, "taken_at": format_utc(snapshot.taken_at), "passport": passport})
     standing = judge(_list_trials(estate), subject, estate.now)
+    if loss := _describe_loss(estate):
+        return _doubt(verdict, loss, "")
     if failure := standing.describe_failure():
         return _doubt(verdict, failure, estate.fixes.protect())
     if standing.proof:
@@ -47,6 +49,8 @@ def add_proof(estate: Estate, disaster: str, verdict: Verdict) -> Verdict:
         trials.append(make_trial("the making of the escrow snapshot", verdict.proven_at, today, passed=[ESCROW]))
     if check is None:
         return verdict
+    if check == ESCROW and (loss := _describe_loss(estate)):
+        return _doubt(verdict, loss, "")
     standing = judge(trials, today, estate.now, check)
     if failure := standing.describe_failure():
         return _doubt(verdict, failure, "ansible-playbook prove-vault.yml")
@@ -59,6 +63,11 @@ def add_proof(estate: Estate, disaster: str, verdict: Verdict) -> Verdict:
 def find_rotation(estate: Estate) -> str:
     """Return the warning about a rotated seal key, or ""."""
     return describe_rotation(get_passport(_summarize_today(estate)))
+
+
+def _describe_loss(estate: Estate) -> str:
+    """Lost secrets are missing with any seal. They have no fix, because only an operator knows if that is intended."""
+    return judge(_list_trials(estate), _summarize_today(estate), estate.now, COUNTS).describe_failure()
 
 
 def _doubt_rotated_key(estate: Estate, verdict: Verdict) -> Verdict:

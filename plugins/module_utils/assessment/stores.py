@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from ..backup.catalog import order, sort_newest_first
 from ..backup.choice import CANDIDATES, choose_in_stores
 from ..backup.clusters import read_keys
-from ..backup.escrows import find_best, list_escrows, locate_escrow
+from ..backup.escrows import Escrow, find_best, list_escrows, locate_escrow
 from ..backup.evidence import read_trials
 from ..backup.fetch import LATEST, FetchResult, preview
 from ..backup.inventory import take_inventory
@@ -57,25 +57,29 @@ def observe_stores(stores: Sequence[Mapping[str, Any] | str], cluster: Cluster, 
     observed = []
     for store in stores:
         options = {name: value for name, value in parse_store(store).items() if value is not None}
-        observed.append(_observe(options, now))
-        if cluster.seal != "shamir" and not isinstance(observed[-1].backups.snapshot, Unknown):
-            folder = locate_escrow(options)
-            escrow = _observe(folder, now, _choose_escrow(folder, cluster, now))
-            observed += [escrow] if _may_have_escrow(escrow.backups) else []
+        observed += _observe_with_escrow(options, cluster, now)
     ordinary = [one.found for one in observed if one.found and not one.is_escrow]
     found = [_add_opened(one, ordinary) for one in observed]
     return list({one.label: one for one in found}.values())
 
 
-def _choose_escrow(folder: Mapping[str, Any], cluster: Cluster, now: float) -> str:
+def _observe_with_escrow(options: Mapping[str, Any], cluster: Cluster, now: float) -> list[_Observed]:
+    own, folder = _observe(options, now), locate_escrow(options)
+    if cluster.seal == "shamir" or isinstance(own.backups.snapshot, Unknown):
+        return [own]
+    escrows: list[Escrow] = []
+    with suppress(FileError):
+        escrows = list_escrows(open_store(folder), datetime.fromtimestamp(now, timezone.utc))
+    escrow = _observe(folder, now, _choose_escrow(escrows, cluster))
+    if escrows and isinstance(unusable := escrow.backups.snapshot, NoSnapshot):
+        return [own._replace(backups=replace(own.backups, rejected=[*own.backups.rejected, unusable.reason]))]
+    return [own, escrow] if _may_have_escrow(escrow.backups) else [own]
+
+
+def _choose_escrow(escrows: Sequence[Escrow], cluster: Cluster) -> str:
     """Return the name of an older escrow snapshot if it fits today's keys better than the newest one, or LATEST."""
-    if not isinstance(cluster.keys, Unknown):
-        with suppress(FileError):
-            escrows = list_escrows(open_store(folder), datetime.fromtimestamp(now, timezone.utc))
-            best = find_best(escrows, cluster.id, cluster.keys)
-            if best and best[0] is not escrows[0]:
-                return best[0].copy.entry.name
-    return LATEST
+    best = None if isinstance(cluster.keys, Unknown) else find_best(escrows, cluster.id, cluster.keys)
+    return best[0].copy.entry.name if best and best[0] is not escrows[0] else LATEST
 
 
 def _add_opened(observed: _Observed, ordinary: Sequence[FetchResult]) -> Backups:

@@ -66,7 +66,7 @@ class Standing(NamedTuple):
             return ""
         trial = self.failures[-1]
         problem = trial["problem"] or f"Failed checks: {', '.join(trial['failed'])}."
-        return f"At {format_utc(trial['ended_at'])}, {trial['by']} has failed. {problem}"
+        return f"At {format_utc(trial['ended_at'])}, {trial['by']} has failed. {problem.rstrip('.')}."
 
 
 def make_trial(

@@ -294,7 +294,8 @@ def _check_losses(previous: Mapping[str, int], counts: Mapping[str, int], max_pe
     if losses:
         raise RestoredNodeError(
             f"The snapshot was restored, but it has far fewer secrets than the last one that passed: "
-            f"{'; '.join(losses)}. If that is expected, run: custodes restore-test --run --accept-loss"
+            f"{'; '.join(losses)}. If that is expected, run `custodes restore-test --run --accept-loss` as root "
+            "on a host of the restore test."
         )
 
 

@@ -12,10 +12,12 @@ from datetime import datetime, timezone
 from typing import Any, TypeVar
 
 from ..assessment.cluster import read_present_keys
+from ..assessment.stores import MAX_DOWNLOAD
 from ..backup.escrows import Escrow, Fit, find_best, list_escrows, locate_escrow
+from ..backup.fetch import preview
 from ..backup.history import EMPTY, History, judge_newest, read_history
 from ..backup.lineage import Relation, identify, identify_cluster, relate
-from ..backup.proven import Standing
+from ..backup.proven import ESCROW, Standing, judge
 from ..backup.schedule import read_rpo
 from ..base.errors import CustodesError, ProtectionError, VaultAuthError, VaultPermissionError
 from ..snapshot.passport import get_passport
@@ -115,7 +117,7 @@ class Protection:
         missing_roles: the roles for which the kit needs a new login.
         logins_since: Unix time at which Vault issued the newest of `logins`.
         history: that of the first store, or None if the controller cannot read it.
-        escrow: how the best escrow snapshot fits today's keys, or None if none was found.
+        escrow: how the best escrow snapshot fits today's keys, or None if there is no usable one.
         lacks_canary: the recovery's login finds no canary.
     """
 
@@ -199,12 +201,13 @@ def observe_protection(
     times = {role: access.read_login_time(reader.admin, role, kit.get(LOGINS[role])) for role in roles}
     logins = {role: kit[LOGINS[role]] for role in roles if times[role] is not None}
     escrow_stores = [*map(locate_escrow, stores), *list_escrow_stores(site, kit)]
+    history = _read_history(site, cluster, stores[0], has_kit=bool(kit))
     return Protection(
         logins=logins,
         missing_roles=[role for role in roles if role not in logins],
         logins_since=max(time or 0 for time in times.values()),
-        history=_read_history(site, cluster, stores[0], has_kit=bool(kit)),
-        escrow=None if cluster.is_shamir else _find_escrow(reader, cluster, escrow_stores),
+        history=history,
+        escrow=None if cluster.is_shamir else _find_escrow(reader, cluster, escrow_stores, history or EMPTY),
         lacks_canary=RECOVERY in logins and not site.check_mode and _lacks_canary(reader.admin, logins[RECOVERY]),
     )
 
@@ -251,7 +254,7 @@ def _relate(history: History, cluster: Cluster) -> Relation:
     return relate(source, identify_cluster(cluster.health.cluster_id, cluster.health.cluster_name))
 
 
-def _find_escrow(reader: Reader, cluster: Cluster, stores: Sequence[Options]) -> Fit | None:
+def _find_escrow(reader: Reader, cluster: Cluster, stores: Sequence[Options], history: History) -> Fit | None:
     escrows: list[Escrow] = []
     for store in stores:
         with suppress(CustodesError):
@@ -261,4 +264,17 @@ def _find_escrow(reader: Reader, cluster: Cluster, stores: Sequence[Options]) ->
     # The keys may have changed since the newest snapshot.
     today = reader.read(read_present_keys) or get_passport({})
     best = find_best(escrows, cluster.health.cluster_id, today)
-    return best[1] if best else None
+    return best[1] if best and _is_usable(best[0], history) else None
+
+
+def _is_usable(escrow: Escrow, history: History) -> bool:
+    """Return False if the escrow snapshot is damaged, or if prove_vault has failed to use it."""
+    now, entry = datetime.now(timezone.utc), escrow.copy.entry
+    failures = judge(history["trials"], history["snapshot"], now.timestamp(), ESCROW).failures
+    if any(failure["ended_at"] > entry.taken_at.timestamp() for failure in failures):
+        return False
+    try:
+        preview([escrow.copy.store], 1, now, MAX_DOWNLOAD, entry.name)
+    except CustodesError:
+        return False
+    return True

@@ -149,6 +149,12 @@ def test_a_new_escrow_snapshot_ends_the_failure_of_its_check(age, verdict):
     assert row("seal_key_lost", stores=[*store(trials=[tried(HOUR, failed=["escrow"])]), escrow])["verdict"] == verdict
 
 
+def test_lost_secrets_are_lost_with_the_escrow_too_and_a_proof_does_not_find_them():
+    trials = [tried(HOUR, failed=["restore", "secret_counts"]), tried(60, passed=["restore", "escrow"])]
+    rows = [row(name, stores=[*store(trials=trials), ESCROW]) for name in ("cluster_lost", "seal_key_lost")]
+    assert [(one["verdict"], one["fix"]) for one in rows] == [("unknown", "")] * 2
+
+
 def test_the_manifest_shows_a_rotated_seal_key_of_a_large_cluster():
     stores = snapshot(passport={**KEYS, "newer_key_id": "v2"})
     assert {row(name, stores=stores)["verdict"] for name in NEED_SNAPSHOTS} == {"unknown"}

@@ -17,10 +17,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fa
     NoSnapshot,
     Unknown,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import judge
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrows import list_escrows
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import EMPTY
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import PROOF, judge, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error, S3RefusedError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import observation
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, write_manifest
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
@@ -116,6 +120,19 @@ def test_the_last_restore_test_counts_for_later_snapshots(tmp_path):
     assert judge_store(tmp_path).proven_at == NOW - 900
     own(tmp_path, 600, test="failed")
     assert judge_store(tmp_path).failures
+
+
+def test_an_escrow_snapshot_that_has_failed_or_is_damaged_is_replaced_and_named(tmp_path):
+    own(tmp_path, 60)
+    (folder := tmp_path / "escrow").mkdir()
+    file = own(folder, 600)
+    [escrow] = list_escrows(open_store(str(folder)), datetime.fromtimestamp(NOW, timezone.utc))
+    for age, is_usable in ((900, True), (300, False)):
+        history = {**EMPTY, "trials": [make_trial(PROOF, NOW - age, {}, failed=["escrow"])]}
+        assert observation._is_usable(escrow, history) is is_usable
+    flip(file)
+    assert not observation._is_usable(escrow, EMPTY)
+    assert file.name in assessment_stores.observe_stores([str(tmp_path)], CLUSTER, NOW)[0].rejected[0]
 
 
 def test_a_damaged_manifest_does_not_hide_older_snapshots(tmp_path):

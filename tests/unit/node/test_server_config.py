@@ -28,6 +28,8 @@ def make_server(directory, files, *arguments):
         r'seal awskms { disabled = "true" kms_key_id = "old" } seal awskms { kms_key_id = "a\"}" }',
         r'seal awskms { kms_key_id = "a\"}" } seal awskms { disabled = true kms_key_id = "old" }',
         r'{"seal": {"awskms": {"kms_key_id": "a\"}"}}}',
+        r'{"seal": [{"awskms": {"kms_key_id": "\u0061\"}"}}]}',
+        '/* seal awskms {} */\r\nSeal "AWSKMS" { // }\r\nkms_key_id = "\\x61\\"}",\r\n}\r\n',
     ],
 )
 def test_finds_the_seal_behind_a_relative_path(tmp_path, text):

@@ -122,6 +122,7 @@ def test_every_host_has_the_baseline_until_one_accepts_the_loss(hosts):
 @pytest.mark.parametrize(("content", "is_replaced"), [("{", True), ('{"trials": [1]}', True), ('{"format": 2}', False)])
 def test_an_unreadable_record_proves_nothing(hosts, content, is_replaced):
     hosts.record.write_text(content)
+    assert judge_newest(read_history(hosts.store), 0).failures
     assert hosts.verdicts() == (False, False)
     hosts.test()
     assert (hosts.record.read_text() != content, hosts.verdicts()[0]) == (is_replaced, is_replaced)

@@ -130,6 +130,8 @@ def test_an_unattended_test_refuses_key_shares() -> None:
 
 
 def test_only_a_large_loss_of_secrets_fails_the_test() -> None:
+    with pytest.raises(RestoredNodeError, match="unmounted/ has 0"):
+        restore_test._check_losses({"unmounted/": 12}, {}, 50)
     restore_test._check_losses({"a/": 100, "small/": 9}, {"a/": 50}, 50)
     with pytest.raises(RestoredNodeError, match="a/ has 49 instead of 100"):
         restore_test._check_losses({"a/": 100}, {"a/": 49}, 50)
