@@ -149,7 +149,7 @@ def build_for_pod(interpreter: str) -> bytes:
 
 
 def _shorten_docstrings(code: bytes) -> bytes:
-    """Empty the docstrings, and drop the comments. Line numbers stay right."""
+    """Empty the docstrings, and drop the comments and the return types. Line numbers stay right."""
     lines = code.split(b"\n")
     for token in tokenize.tokenize(io.BytesIO(code).readline):
         if token.type == tokenize.COMMENT:
@@ -161,6 +161,11 @@ def _shorten_docstrings(code: bytes) -> bytes:
             lines[first - 1] = b" " * node.col_offset + b'"""' * (1 + (last == first))
             if last > first:
                 lines[first:last] = [*[b""] * (last - first - 1), b'"""']
+        elif isinstance(node, ast.FunctionDef) and (returns := node.returns) and returns.lineno == returns.end_lineno:
+            line = lines[returns.lineno - 1]
+            lines[returns.lineno - 1] = (
+                line[: returns.col_offset].removesuffix(b" -> ") + line[returns.end_col_offset :]
+            )
     return b"\n".join(lines)
 
 
@@ -187,7 +192,7 @@ def _pack(files: Mapping[str, bytes], prefix: bytes = b"", compression: int = zi
         for path, code in sorted(files.items()):
             entry = zipfile.ZipInfo(path, EPOCH)
             entry.external_attr = 0o644 << 16
-            archive.writestr(entry, code, compression)
+            archive.writestr(entry, code, compression, compresslevel=9)
     return buffer.getvalue()
 
 
