@@ -222,6 +222,9 @@ class Outcome:
         reasons = re.findall(
             r"(?m)^(?:SKIPPED \[\d+\] \S+|Skipping (?:layer|scenario|check) \S+) (.+)", "".join(self.output)
         )
+        if self.result != "skipped" and os.geteuid():
+            # Hundreds of tests need root, for a dozen reasons.
+            reasons = ["it needs root" if "root" in one.split() else one for one in reasons]
         return list(dict.fromkeys(reasons))
 
     def summary(self) -> str:

@@ -200,6 +200,7 @@ class TestReserved:
         assert elsewhere.exists() is (planted != "dangling link")
         assert not elsewhere.exists() or elsewhere.read_bytes() == b""
 
+    @pytest.mark.skipif(os.geteuid() != 0, reason="another user trusts only the directories of root")
     def test_keys_are_not_written_to_a_file_owned_by_another_user(
         self, dest: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:

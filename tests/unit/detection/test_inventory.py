@@ -55,12 +55,18 @@ def scan_directory(tree: Tree, path: str) -> Inventory:
     return result
 
 
+def _locate(target, options):
+    """The scan opens the files of an ordinary user through their directory."""
+    directory = options.get("dir_fd")
+    return target if directory is None else str(Path(f"/proc/self/fd/{directory}").readlink() / target)
+
+
 def refuse(monkeypatch: pytest.MonkeyPatch, name: str, path: Path, code: int) -> None:
     """Make a function of os fail for one path."""
     real: Callable[..., Any] = getattr(os, name)
 
     def fail_for_path(target: Any, *rest: Any, **kwargs: Any) -> Any:
-        if target == str(path):
+        if _locate(target, kwargs) == str(path):
             raise OSError(code, os.strerror(code), target)
         return real(target, *rest, **kwargs)
 
@@ -73,7 +79,7 @@ def swap_after_lstat(monkeypatch: pytest.MonkeyPatch, path: Path, make: Callable
 
     def swap(target: Any, **kwargs: Any) -> os.stat_result:
         status = real(target, **kwargs)
-        if target == str(path):
+        if _locate(target, kwargs) == str(path):
             path.unlink()
             make(path)
         return status
@@ -117,6 +123,7 @@ def test_growing_file_is_read_up_to_a_limit(tree: Tree, monkeypatch: pytest.Monk
     assert scan_file(tree, "/etc/x").sha256 == hash_content(b"y" * inventory.MAX_HASHED_FILE_BYTES)
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="only the files of root are opened by their path")
 def test_special_file_is_recorded_but_not_opened(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     directory = tree.directory("/etc/cron.d")
     os.mkfifo(directory / "fifo")
@@ -143,6 +150,7 @@ def test_file_replaced_by_a_fifo_does_not_block(tree: Tree, monkeypatch: pytest.
     assert (item.kind, item.sha256) == ("fifo", "")
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="only the files of root are opened by their path")
 def test_file_replaced_by_a_link_is_not_followed(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     path = tree.file("/etc/x", "text")
     swap_after_lstat(monkeypatch, path, lambda path: path.symlink_to("passwd"))
