@@ -49,6 +49,10 @@ def test_recovery_takes_the_newest_and_retention_keeps_them(origin, other, tmp_p
     first = back_up(origin.client(), origin.ca_file, tmp_path, retention=retention)
     assert first.destinations[0]["pruned"] == []
 
+    # With other nodes and another name, the restored cluster would be a copy, which prunes only its own snapshots.
+    other.configure(cluster_name=origin.name)
+    other.wipe_and_start()
+    other.initialize(wait_voters=False)
     restore(_client(other), found.path, True, 60, 60)
     wait_for("the restored node to seal itself", other.nodes[0].client().sys.is_sealed)
     other.root_token = origin.root_token

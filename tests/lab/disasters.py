@@ -353,6 +353,11 @@ def start_worlds(lab, name):
     started = {}
 
     def get(kind):
+        # The nodes of an idle cluster still use CPU time for each other. `reset` starts them again.
+        for other, world in started.items():
+            if other != kind and len(world.cluster.nodes) > 1:
+                world.stop()
+                world.is_dirty = True
         if kind not in started:
             started[kind] = World(lab, lab.seaweedfs, f"{name}-{kind}", **KINDS[kind])
         return started[kind]
