@@ -24,19 +24,30 @@ from lab.vault import VaultCluster
 Server.base_env = {"GOMAXPROCS": "1", "GOGC": "300"}
 
 SLOWEST_TEST_FILES = (
-    "test_snapshot_role.py",
-    "test_monitoring.py",
+    # These are slow with the marker `extra`.
     "test_ca_rotation.py",
-    "test_recover_openbao.py",
-    "test_recover_vault_faults.py",
-    "test_watchdog.py",
-    "test_escrow.py",
-    "test_quorum.py",
+    "test_drill_failures.py",
+    "test_assessed_disasters.py",
+    "test_snapshot_role.py",
+    "test_recover_without_kms.py",
     "test_monitoring_rules.py",
+    "test_kit_recovery.py",
+    "test_monitoring.py",
+    "test_dr_drill.py",
+    "test_prove.py",
+    "test_guide_commands.py",
+    "test_release.py",
+    "test_vault_server_restart.py",
+    # These are the slowest without it.
+    "test_protect.py",
+    "test_quorum.py",
+    "test_lost_window.py",
+    "test_escrow.py",
     "test_snapshot_backup.py",
+    "test_runbook_commands.py",
     "test_recover_vault.py",
-    "test_recover_dependencies.py",
-    "test_recover_vault_living.py",
+    "test_secrets_recovery.py",
+    "test_recover_vault_faults.py",
 )
 
 
