@@ -11,16 +11,14 @@ import re
 import shlex
 import shutil
 import tempfile
-import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 from .estate import SECRET
 from .operator_shell import create_home, type_command
-from .pki import write_private
-from .playbook import Finished, Playbook, ansible_playbook
+from .playbook import Finished, Playbook
 from .processes import LabError, wait_for
 from .sites import KIT_PASSWORD, Sites, check, select_server, start_sites
 from .writer import Write, Writer
@@ -29,27 +27,29 @@ PLAYBOOKS = {"b": "fail_over_vault", "a": "fail_back_vault"}
 """The playbook that makes each site active."""
 CONFIRMATION = "Type site-"
 TIMEOUT = 900.0
+UNITS = "systemctl show --property=UnitFileState,ActiveState,DropInPaths secrets vault openbao"
+LAYOUT = f"{UNITS}; systemctl is-active custodes-snapshot.timer; nft list tables"
 
 
 @contextmanager
-def deployed_sites(product: str | None, *, auto_unseal: bool, size: int = 3) -> Iterator[Sites]:
+def deployed_sites(product: str | None, *, auto_unseal: bool, size: int = 3, quick: bool = False) -> Iterator[Sites]:
     """Yield two new sites of `size` hosts each, with site B deployed."""
     select_server(product)
     with (
         tempfile.TemporaryDirectory(prefix="custodes-sites-") as directory,
-        start_sites(Path(directory, "sites"), auto_unseal=auto_unseal, size=size) as sites,
+        start_sites(Path(directory, "sites"), auto_unseal=auto_unseal, size=size, quick=quick) as sites,
     ):
         sites.deploy()
         yield sites
 
 
 @contextmanager
-def protected_sites(product: str | None, *, auto_unseal: bool) -> Iterator[Sites]:
+def protected_sites(product: str | None, *, auto_unseal: bool, quick: bool = False) -> Iterator[Sites]:
     """Yield both sites, deployed, protected and saved. If LAB_SITES is set, use the sites that are held there."""
     if held := os.environ.get("LAB_SITES"):
         yield Sites(Path(held))
         return
-    with deployed_sites(product, auto_unseal=auto_unseal) as sites:
+    with deployed_sites(product, auto_unseal=auto_unseal, quick=quick) as sites:
         sites.protect()
         sites.save()
         yield sites
@@ -64,25 +64,6 @@ def switch(sites: Sites, to: str, directory: Path, **variables: Any) -> Playbook
         "vault_recovery_canaries": [SECRET],
     }
     return sites.playbook(PLAYBOOKS[to], directory, **{**defaults, **variables})
-
-
-def confirm_after(playbook: Playbook, change: Callable[[], None]) -> Finished:
-    """Run a playbook of `switch` on a terminal. Call `change` at the prompt, and then confirm the plan."""
-    variables, output = dict(playbook.variables), ""
-    answer = variables.pop("vault_failover_confirm")
-
-    def watch(text: str) -> None:
-        nonlocal output
-        was_asked = CONFIRMATION in output
-        output += text
-        if CONFIRMATION in output and not was_asked:
-            change()
-
-    write_private(file := playbook.cwd / "variables.json", json.dumps(variables).encode())
-    command = shlex.join([*ansible_playbook(), "-i", str(playbook.inventory), "-e", f"@{file}", playbook.name])
-    run = type_command(command, playbook.cwd, playbook.environment, {CONFIRMATION: answer}, show=watch, timeout=TIMEOUT)
-    assert run.asked, run.output
-    return Finished(run.rc, run.output, playbook.directory)
 
 
 def switch_from_kit(sites: Sites, to: str, home: Path, **variables: Any) -> tuple[Finished, list[str]]:
@@ -100,38 +81,17 @@ def switch_from_kit(sites: Sites, to: str, home: Path, **variables: Any) -> tupl
     return Finished(run.rc, run.output, kit / "vault-failover"), run.asked
 
 
-def run_with_kills(playbook: Playbook) -> tuple[Finished, list[tuple[str, str]]]:
-    """Kill the controller whenever the journal shows a new step, and run the same command again, until it ends.
-
-    Return the last run, and the finished and the requested step at each kill. The journal is polled, so a step that
-    lasts only milliseconds can pass without a kill.
-    """
-    kills: list[tuple[str, str]] = []
-    seen = {None, _read_step(playbook.directory)}
-    while True:
-        run, deadline = playbook.start(), time.monotonic() + TIMEOUT
-        while _read_step(playbook.directory) in seen and not run.has_ended and time.monotonic() < deadline:
-            time.sleep(0.005)
-        if (step := _read_step(playbook.directory)) is None or step in seen or run.has_ended:
-            return run.finish(1), kills
-        run.kill_all()
-        kills.append(step)
-        seen.add(step)
-        print(f"killed after {step[0] or 'the start'}{f', in {step[1]}' if step[1] else ''}", flush=True)
+def read_layout(sites: Sites) -> tuple[dict[str, str], dict[str, bool]]:
+    """Return the units and firewall tables of each host, and the Raft configuration."""
+    return sites.network.run(sites.hosts, LAYOUT), sites.read_peers(sites.wait_leader("a"))
 
 
-def read_journal(directory: Path) -> dict[str, Any]:
-    """Return the journal in the directory of a failover, or nothing if there is none."""
-    with suppress(FileNotFoundError):
-        return dict(json.loads((directory / "journal.json").read_text()))
-    return {}
-
-
-def _read_step(directory: Path) -> tuple[str, str] | None:
-    if not (content := read_journal(directory)):
-        return None
-    run = content.get("state", content).get("run") or {}
-    return run.get("step") or "", (run.get("request") or {}).get("step") or ""
+def assert_stopped_permanently(sites: Sites, hosts: list[str]) -> None:
+    """Assert that the servers of these hosts are stopped, and that neither a boot nor a command starts them."""
+    assert not set(sites.list_serving()) & set(hosts)
+    sites.network.run(hosts, "! systemctl is-enabled secrets")
+    sites.network.run(hosts, "systemctl start secrets || true")
+    assert not set(sites.list_serving()) & set(hosts)
 
 
 def read_loss(finished: Finished) -> str:

@@ -42,6 +42,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+import ansible
 import boto3
 import requests
 import yaml
@@ -62,6 +63,15 @@ from .writer import MOUNT, Writer
 HOSTS = (*NAMES["a"], *NAMES["b"])
 KIT_PASSWORD = "correct horse battery staple"
 BUCKET = "backups"
+MOUNTED_CODE = "/srv/code"
+"""The import path of site_worker.py on the hosts."""
+
+_CODE = {
+    Path(ansible.__file__).parent: f"{MOUNTED_CODE}/ansible",
+    ROOT / "plugins": f"{MOUNTED_CODE}/ansible_collections/custodes/security_dr/plugins",
+}
+_QUICK_RAFT = {"performance_multiplier": 2, "autopilot_reconcile_interval": "2s"}
+_SET_RAFT = 'sed -i "s/^ *performance_multiplier.*/$1/" /srv/secrets/conf/*'
 
 _PATHS = """
 cd /
@@ -284,16 +294,22 @@ def select_server(product: str | None = None) -> None:
 
 
 @contextmanager
-def start_sites(directory: Path, *, auto_unseal: bool, size: int = 3) -> Iterator[Sites]:
-    """Start `size` hosts in each site, the store and site A. Site B has empty hosts."""
+def start_sites(directory: Path, *, auto_unseal: bool, size: int = 3, quick: bool = False) -> Iterator[Sites]:
+    """Start `size` hosts in each site, the store and site A. Site B has empty hosts.
+
+    With `quick`, elections and autopilot take less than half of their default time.
+    """
     directory.mkdir(mode=0o700, parents=True)
     with Lab() as lab:
         (sockets := lab.directory / "ssh").mkdir()
-        with start_network(directory, vault_mounts(directory), sockets, size) as (network, a, b):
+        with start_network(directory, {**vault_mounts(directory), **_CODE}, sockets, size) as (network, a, b):
             lab.address = b.gateway
             network.run([*network.names["a"], *network.names["b"]], "tar -C / -xf /srv/venv.tar")
             seal, options, credentials = _choose_seal(lab) if auto_unseal else ("shamir", {}, {})
             nodes, s3 = estate.install(a, lab, multiplier=5), lab.seaweedfs
+            if quick:
+                raft = r"\n".join(f"  {name} = {json.dumps(value)}" for name, value in _QUICK_RAFT.items())
+                network.run(network.names["a"], _SET_RAFT, raft)
             settings = "".join(f"Environment={name}={value}\n" for name, value in credentials.items())
             network.run(network.names["a"], _ADD_ENVIRONMENT, settings)
             state = {
@@ -321,10 +337,11 @@ def start_sites(directory: Path, *, auto_unseal: bool, size: int = 3) -> Iterato
                 "vault_server_seal_type": seal,
                 "vault_server_seal_options": options,
                 "vault_server_environment": credentials,
+                "vault_server_raft": _QUICK_RAFT if quick else {},
             }
             write_private(sites.inventory, yaml.safe_dump(inventory).encode())
             for path, body in (
-                ("sys/storage/raft/autopilot/configuration", {"server_stabilization_time": "10s"}),
+                ("sys/storage/raft/autopilot/configuration", {"server_stabilization_time": "4s" if quick else "10s"}),
                 (f"sys/mounts/{MOUNT}", {"type": "kv"}),
             ):
                 if (answer := sites.ask(sites.wait_leader("a"), path, body, 60)).get("status") != 204:

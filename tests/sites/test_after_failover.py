@@ -9,7 +9,14 @@ import pyrage
 import pytest
 import yaml
 from lab.estate import SECRET
-from lab.failover import TIMEOUT, bring_up_to_date, list_snapshots, switch, take_snapshot
+from lab.failover import (
+    TIMEOUT,
+    assert_stopped_permanently,
+    assert_switched,
+    bring_up_to_date,
+    list_snapshots,
+    take_snapshot,
+)
 from lab.playbook import Playbook
 from lab.processes import wait_for
 from lab.site_network import NAMES
@@ -26,19 +33,19 @@ find "${data:?}" -mindepth 1 -delete
 """
 
 
-def fail_over(sites, directory, **variables):
+def lose_site_a(sites, failover, **changes):
     sites.network.power_off("a")
-    playbook = switch(sites, "b", directory / "failover", **variables)
-    check(playbook.run(timeout=TIMEOUT, vault_failover_lost=A))
-    return playbook
+    assert_switched(failover("b", lost=A).run(**changes), "b", planned=False)
 
 
-def test_the_agent_and_the_playbooks_act_on_site_b(sites, tmp_path):
+@pytest.mark.openbao
+def test_the_agent_and_the_playbooks_act_on_site_b(sites, failover, tmp_path):
     def run(name, *arguments, **variables):
         return check(sites.playbook(name, tmp_path / name, **variables).run(*arguments, timeout=TIMEOUT))
 
     bring_up_to_date(sites)
-    failover = fail_over(sites, tmp_path)
+    with sites.pause_store():
+        lose_site_a(sites, failover, vault_store=sites.state["store"])
     take_snapshot(sites, "b")
 
     # The old site returns, and believes that it is active.
@@ -54,7 +61,9 @@ def test_the_agent_and_the_playbooks_act_on_site_b(sites, tmp_path):
     (manifest,) = tmp_path.glob("snapshots/*.snap.json")
     assert sites.network.hosts[sites.wait_leader("b")]["address"] in json.loads(manifest.read_text())["node"]
 
-    check(failover.run(timeout=TIMEOUT))
+    reported = check(failover("b").run())
+    assert all(host in " ".join(reported.record["required_actions"]) for host in A)
+    assert_stopped_permanently(sites, A)
     sites.protect()
     assert sites.list_serving() == B
 
@@ -74,18 +83,17 @@ def test_the_agent_and_the_playbooks_act_on_site_b(sites, tmp_path):
     # Somebody has reinstalled one host of site A, and has started its empty server.
     forget = 'rm -r /etc/custodes/site.json "/etc/systemd/system/$unit.service.d"; systemctl daemon-reload'
     sites.network.run(A[2:], f'{WIPE}{forget}; systemctl enable --now "$unit"')
-    check(switch(sites, "a", tmp_path / "failover").run(timeout=TIMEOUT))
+    check(failover("a").run())
     assert sites.list_voters("a") == A
 
 
-def test_site_b_is_lost_while_active_and_deploy_vault_replaces_a_host(sites, tmp_path):
-    directory = tmp_path / "failover"
-    check(switch(sites, "b", directory).run(timeout=TIMEOUT))
+def test_site_b_is_lost_while_active_and_deploy_vault_replaces_a_host(sites, failover, tmp_path):
+    check(failover("b").run())
     if not sites.follows:
         take_snapshot(sites, "b")
         sites.network.run(A, "systemctl start custodes-standby.service")
     sites.network.power_off("b")
-    check(switch(sites, "a", directory, vault_failover_lost=B).run(timeout=TIMEOUT))
+    check(failover("a", lost=B).run())
     assert sites.list_voters("a") == A
 
     sites.network.boot("b")
@@ -93,12 +101,14 @@ def test_site_b_is_lost_while_active_and_deploy_vault_replaces_a_host(sites, tmp
     sites.network.run(B[2:], f"{WIPE}{remove}; systemctl daemon-reload")
     check(sites.playbook("deploy_vault", tmp_path / "deploy").run(f"--limit={B[2]}", timeout=TIMEOUT))
     assert B[2] not in sites.list_serving()
-    check(switch(sites, "b", directory).run(timeout=TIMEOUT))
+    check(failover("b").run())
     assert sites.list_voters("b") == B
 
 
 @pytest.mark.vault
-def test_an_encrypted_staged_snapshot_restores_and_its_lost_window_is_repaired(sites, tmp_path):
+def test_an_encrypted_staged_snapshot_restores_and_its_lost_window_is_repaired(sites, failover, tmp_path):
+    sites.network.run(A, "systemctl stop custodes-snapshot.timer custodes-snapshot.service")
+    sites.network.run(B, "systemctl stop custodes-standby.timer custodes-standby.service")
     leader, identity = sites.wait_leader("a"), pyrage.x25519.Identity.generate()
     audit = {"type": "file", "options": {"file_path": "/tmp/audit.log"}}
     assert sites.ask(leader, "sys/audit/file", audit)["status"] == 204
@@ -118,7 +128,7 @@ def test_an_encrypted_staged_snapshot_restores_and_its_lost_window_is_repaired(s
     assert sites.ask(leader, "auth/token/revoke-accessor", accessor)["status"] == 204
     (log := tmp_path / "audit.log").write_text(sites.network.run([leader], "cat /tmp/audit.log")[leader] + "\n")
     with sites.pause_store():
-        fail_over(sites, tmp_path, vault_recovery_age_identity=str(identity))
+        lose_site_a(sites, failover, options={"age_identity": str(identity)})
     leader = sites.wait_leader("b")
     assert sites.ask(leader, "auth/token/lookup-accessor", accessor)["status"] == 200
 
@@ -136,10 +146,10 @@ def test_an_encrypted_staged_snapshot_restores_and_its_lost_window_is_repaired(s
 
 
 @pytest.mark.vault
-def test_vault_store_replaces_a_missing_staged_snapshot(sites, tmp_path):
+def test_vault_store_replaces_a_missing_staged_snapshot(sites, failover):
     bring_up_to_date(sites)
     sites.network.run(
         B, "systemctl stop custodes-standby.timer custodes-standby.service; rm /var/lib/custodes-standby/*"
     )
-    fail_over(sites, tmp_path, vault_store=sites.state["store"])
+    lose_site_a(sites, failover, vault_store=sites.state["store"])
     assert sites.list_serving() == B

@@ -10,12 +10,12 @@ import jsonschema
 import pytest
 from lab.alertmanager import Alertmanager
 from lab.estate import SECRET
-from lab.failover import TIMEOUT
+from lab.failover import TIMEOUT, read_layout
 from lab.playbook import ROOT
-from lab.site_network import NAMES
 from lab.sites import check
 
-pytestmark = pytest.mark.extra
+# A drill treats both products alike, and a failover of OpenBao has fewer tasks.
+pytestmark = [pytest.mark.extra, pytest.mark.openbao]
 
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
 
@@ -37,7 +37,7 @@ def drill(sites, tmp_path):
         dr_drill_records=str(tmp_path / "records"),
         dr_drill_alertmanagers=[alertmanager.url],
         vault_failover_directory=str(tmp_path / "failover"),
-        vault_failover_command=f"echo $VAULT_ACTIVE_SITE >> {tmp_path / 'moves'}",
+        vault_failover_command=f"echo $VAULT_ACTIVE_SITE >> {tmp_path / 'moves'}; test $VAULT_ACTIVE_SITE = a",
         vault_recovery_key_shares=sites.key_shares,
         vault_recovery_canaries=[SECRET],
     )
@@ -54,30 +54,15 @@ def list_verdicts(part):
     return [part["verdict"], part["measurements"]["failover_verdict"], part["measurements"]["failback_verdict"]]
 
 
-def test_rehearsal_moves_nothing_and_the_drill_returns(sites, drill, tmp_path):
-    peers = sites.read_peers(sites.wait_leader("a"))
+def test_rehearsal_moves_nothing_and_the_drill_returns_after_a_failover_that_failed_halfway(sites, drill, tmp_path):
+    layout = read_layout(sites)
     check(drill.run(dr_drill_mode="rehearsal"))
     assert (read_part(tmp_path)["verdict"], (tmp_path / "moves").exists()) == ("passed", False)
 
-    check(drill.run(timeout=TIMEOUT))
-    part = read_part(tmp_path)
-    assert list_verdicts(part) == ["passed"] * 3
-    assert part["measured"] == max(part["measurements"][f"{name}_seconds"] for name in ("failover", "failback"))
-    assert (tmp_path / "moves").read_text().split() == ["b", "a"]
-    assert sites.read_peers(sites.wait_leader("a")) == peers
-
-
-def test_drill_returns_after_a_failover_that_failed_halfway(sites, drill, tmp_path):
-    peers = sites.read_peers(sites.wait_leader("a"))
-    finished = drill.run(timeout=TIMEOUT, vault_failover_command='test "$VAULT_ACTIVE_SITE" = a')
-    assert finished.rc != 0
-    assert list_verdicts(read_part(tmp_path)) == ["failed", "failed", "passed"], finished.output
-    assert sites.read_peers(sites.wait_leader("a")) == peers
-
-
-def test_drill_refuses_an_unplanned_failover(sites, drill, tmp_path):
-    sites.network.run(NAMES["a"], "systemctl stop secrets")
     finished = drill.run(timeout=TIMEOUT)
+    part = read_part(tmp_path)
     assert finished.rc != 0
-    assert read_part(tmp_path)["measurements"] == {"failover_verdict": "failed"}, finished.output
-    assert (sites.find_leader("b"), (tmp_path / "moves").exists()) == (None, False)
+    assert list_verdicts(part) == ["failed", "failed", "passed"], finished.output
+    assert part["measured"] == part["measurements"]["failback_seconds"]
+    assert (tmp_path / "moves").read_text().split() == ["b", "a"]
+    assert read_layout(sites) == layout

@@ -17,7 +17,7 @@ from lab.site_network import NAMES, ROUTER
 from lab.sites import Sites, check
 from lab.writer import MOUNT
 
-pytestmark = pytest.mark.extra
+pytestmark = [pytest.mark.extra, pytest.mark.openbao]
 
 A, B = list(NAMES["a"]), list(NAMES["b"])
 WIPE = "systemctl stop openbao; find /opt/openbao/data -mindepth 1 -delete"
@@ -39,14 +39,6 @@ nft "table ip lab { chain forward { type filter hook forward priority 0; ip dadd
 """
 
 
-@pytest.fixture
-def following(estate: Sites) -> Sites:
-    if not estate.follows:
-        pytest.skip("Vault Community has no permanent non-voters.")
-    estate.reset()
-    return estate
-
-
 def assess(sites: Sites, directory: Path) -> dict[str, Any]:
     """Return the disasters and the findings by their IDs."""
     playbook = sites.playbook("assess_vault", directory / "assess", vault_assess_directory=str(directory))
@@ -55,8 +47,8 @@ def assess(sites: Sites, directory: Path) -> dict[str, Any]:
     return {one["id"]: one for one in (*result["disasters"], *result["findings"])}
 
 
-def test_nodes_join_in_turn_and_a_voter_is_reported_and_demoted(following: Sites, tmp_path: Path) -> None:
-    sites, (voter, first, second) = following, B
+def test_nodes_join_in_turn_and_a_voter_is_reported_and_demoted(sites: Sites, tmp_path: Path) -> None:
+    voter, first, second = B
     leader = sites.wait_leader("a")
     assert sites.ask(leader, "sys/storage/raft/promote", {"server_id": voter})["status"] in (200, 204)
     sites.network.run([first], USE_UP_STARTS)
@@ -81,8 +73,7 @@ def test_nodes_join_in_turn_and_a_voter_is_reported_and_demoted(following: Sites
     assert sites.read_peers(sites.wait_leader("a")) == {name: name in A for name in A + B}
 
 
-def test_a_standby_that_sends_heartbeats_but_gets_no_data_is_not_up_to_date(following: Sites, tmp_path: Path) -> None:
-    sites = following
+def test_a_standby_that_sends_heartbeats_but_gets_no_data_is_not_up_to_date(sites: Sites, tmp_path: Path) -> None:
     leader = sites.wait_leader("a")
 
     def is_healthy() -> bool:
