@@ -22,7 +22,7 @@ drill: setup ## run the quarterly drill on loopback and write its report, with a
 test: setup ## unit, lint, sanity, integration, molecule and failover, side by side; it skips and names what this account cannot run
 	@$(LAYERS)
 
-test-all: setup ## the release check: make test, the long Molecule scenarios, the tests marked extra, docs, pki, logs, sites, and other versions
+test-all: setup ## the release check: make test, the long Molecule scenarios, the tests marked extra, docs, logs, sites, and other versions
 	@$(LAYERS) --all
 
 unit: setup ## the quick loop: no real servers, half a minute

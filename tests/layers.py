@@ -145,7 +145,7 @@ SERVERS = {
 NEEDS: dict[str, list[Callable[[], str]]] = {
     **{layer: [missing_sandbox] for layer in ("integration", "integration-extra", "drills")},
     **{layer: [missing_sandbox, missing_vault] for layer in ("integration-vault", "integration-extra-vault")},
-    **{layer: [missing_hosts] for layer in ("failover", "molecule", "molecule-alerts", "pki", "sites")},
+    **{layer: [missing_hosts] for layer in ("failover", "molecule", "molecule-alerts", "sites")},
     **{layer: [missing_hosts, missing_vault] for layer in ("molecule-vault", "sites-vault")},
     "newest-ansible": [missing_vault],
 }
@@ -154,9 +154,9 @@ NEEDS: dict[str, list[Callable[[], str]]] = {
 PORT_RANGES = {
     **dict.fromkeys(("integration", "logs"), 0),
     **dict.fromkeys(("integration-vault", "integration-extra-vault"), 4),
-    **dict.fromkeys(("failover", "sites-vault"), 6),
-    **dict.fromkeys(("pki", "other-servers"), 7),
-    **dict.fromkeys(("molecule-alerts", "drills", "newest-ansible", "molecule"), 8),
+    **dict.fromkeys(("failover", "pki"), 6),
+    "sites-vault": 7,
+    **dict.fromkeys(("molecule-alerts", "drills", "other-servers", "newest-ansible", "molecule"), 8),
     "molecule-vault": 9,
     "integration-extra": 11,
 }
@@ -176,18 +176,16 @@ LANES: list[list[str]] = [
     ["failover", "lint"],
     ["sanity"],
 ]
-# The lanes of `make test-all`. The layers that need only CPU time come last, and fill the time in which others wait.
+# The lanes of `make test-all`. pki is a weekly job of its own, because it first compiles SPIRE.
 ALL_LANES: list[list[str]] = [
     ["integration-extra"],
-    ["integration", "logs", "unit-all"],
-    ["pki", "other-servers"],
-    ["molecule-alerts", "molecule", "drills", "newest-ansible"],
-    ["molecule-vault"],
-    ["integration-extra-vault", "integration-vault", "docs"],
-    ["sites-vault", "failover", "lint"],
-    ["sites", "sanity"],
+    ["integration-extra-vault", "integration-vault", "integration", "logs"],
+    ["molecule-alerts", "molecule", "drills", "other-servers", "newest-ansible"],
+    ["molecule-vault", "failover", "unit-all"],
+    ["sites", "sites-vault"],
+    ["lint", "sanity", "docs"],
 ]
-LOW_PRIORITY = {"lint", "sanity"}
+LOW_PRIORITY = {"lint", "sanity", "docs"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
 NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 10 "$@"', "sh"]
 PYTEST_LAYERS = {

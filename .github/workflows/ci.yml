@@ -24,7 +24,7 @@ jobs:
       matrix:
         command: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["test-all", "compat", "compat ONLY=repetitions", "matrix", "kubernetes", "demo"]' || '["test", "demo"]') }}
+          && '["test-all", "compat", "compat ONLY=repetitions", "matrix", "kubernetes", "pki", "demo"]' || '["test", "demo"]') }}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
         with:
@@ -34,7 +34,7 @@ jobs:
         with:
           python-version: "3.12"
       - uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff  # v5.6.0
-        if: matrix.command == 'test-all' || matrix.command == 'compat'
+        if: contains(fromJSON('["test-all", "compat", "pki"]'), matrix.command)
         with:
           go-version: stable
           cache-dependency-path: tests/lab/servers/*/go.sum

@@ -13,6 +13,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -33,7 +34,7 @@ from lab.receiver import Receiver
 from tools.checkout import ROOT
 from unit.local_attacker import start_attacker
 
-PROMTOOL = debian_program("prometheus", "promtool")
+find_promtool = partial(debian_program, "prometheus", "promtool")
 GROUPS = ["monitoring-health", "vault-snapshot", "host-detection", "dr-drill", "vault-canary"]
 SECRET = "scrape-password-7f3a"
 
@@ -78,7 +79,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         "ansible_become": False,
         # Prometheus knows this directory by another path.
         "monitoring_rules_directory": f"{directory}//link/",
-        "monitoring_rules_promtool": str(PROMTOOL),
+        "monitoring_rules_promtool": str(find_promtool()),
         "monitoring_rules_reload": "http",
         "monitoring_rules_url": prometheus.url,
         "monitoring_rules_username": "role",
@@ -280,7 +281,7 @@ def test_the_manifest_for_kubernetes_has_the_same_rules(site: Site, tmp_path: Pa
     assert missing["expr"].startswith('up{job="node-exporter"} == 1')
     rules = tmp_path / "rules.yml"
     rules.write_text(json.dumps({"groups": resource["spec"]["groups"]}))
-    check_run = subprocess.run([PROMTOOL, "check", "rules", rules], capture_output=True, text=True, check=False)
+    check_run = subprocess.run([find_promtool(), "check", "rules", rules], capture_output=True, text=True, check=False)
     assert check_run.returncode == 0, check_run.stderr
 
 
@@ -296,7 +297,7 @@ def make_configure_playbook(site: Site, directory: Path) -> Playbook:
     variables = {
         "monitoring_rules_install": True,
         "monitoring_rules_directory": str(directory / "rules"),
-        "monitoring_rules_promtool": str(PROMTOOL),
+        "monitoring_rules_promtool": str(find_promtool()),
         # Select every component of monitoring-health, because a test checks the time limit of those alerts.
         "monitoring_rules_components": ["alertmanager", "vault", "fluent_bit", "loki", "certificates"],
         "monitoring_rules_targets": {"prometheus": ["a:9090", "b:9090"], "fluent-bit": ["h:2020"]},
