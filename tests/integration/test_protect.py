@@ -647,8 +647,10 @@ def test_each_host_gets_the_address_of_its_own_node(cluster):
         ("key-1", "alias/v", None),
     ],
 )
-def test_the_default_encryption_is_never_the_seal_key(lab, default_key, seal_key, chosen):
+def test_the_default_encryption_is_never_the_seal_key(lab, monkeypatch, default_key, seal_key, chosen):
     moto = lab.moto
+    # Outside of AWS, the region becomes an option only if the controller signs with it.
+    monkeypatch.setenv("AWS_DEFAULT_REGION", moto.region)
     store = describe_bucket(moto)
     rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": default_key}}
     if default_key:
