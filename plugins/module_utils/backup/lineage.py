@@ -167,7 +167,7 @@ class Line:
 
     def list_snapshots_of(self, other: Identity) -> list[Identity]:
         """Return the seen snapshots that have the same source as `other`, oldest first."""
-        snapshots = [one for one in self._others if relate(other, one) is Relation.SAME]
+        snapshots = [one for one in self._others if relate(one, other) is Relation.SAME]
         return sorted(snapshots, key=lambda one: one.taken_at)
 
     def began_before(self, other: Identity) -> bool:

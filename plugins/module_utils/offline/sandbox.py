@@ -213,7 +213,7 @@ class Sandbox:
 
     def _iter_substitute_mounts(self) -> Iterator[str]:
         """A read-only directory takes no new mount point, so a tmpfs with the same entries covers it."""
-        parents = {next(filter(_is_listable, path.parents)) for path in self._substitutes}
+        parents = {next(filter(_is_listable, path.parents), Path("/")) for path in self._substitutes}
         for parent in sorted(parents - {_DEVICES}):
             yield from ("--tmpfs", str(parent))
             for entry in parent.iterdir():

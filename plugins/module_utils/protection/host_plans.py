@@ -100,7 +100,7 @@ class HostPlanner:
                 restore_test_settings.build_job(variables, "")
                 plans[host.name] = replace(own, restore_test=variables, proof=_plan_proof(self._plan))
         for name, record in second.plan_records().items() if second else ():
-            plans.setdefault(name, HostPlan()).site_record = cast("SiteRecord", record)
+            plans.setdefault(name, HostPlan()).site_record = cast(SiteRecord, record)
         for name in second.list_staging() if second else ():
             plans.setdefault(name, HostPlan()).inspects_standby = True
         return plans
