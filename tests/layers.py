@@ -181,8 +181,9 @@ ALL_LANES: list[list[str]] = [
     ["integration-extra"],
     ["integration-extra-vault", "integration-vault", "integration", "logs"],
     ["molecule-alerts", "molecule", "drills", "other-servers", "newest-ansible"],
-    ["molecule-vault", "failover", "unit-all"],
-    ["sites", "sites-vault"],
+    ["molecule-vault"],
+    ["sites", "unit-all"],
+    ["sites-vault", "failover"],
     ["lint", "sanity", "docs"],
 ]
 LOW_PRIORITY = {"lint", "sanity", "docs"}
