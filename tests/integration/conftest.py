@@ -118,6 +118,8 @@ def tiny(tmp_path: Path) -> Iterator[Path]:
         ["mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", str(directory)], capture_output=True, text=True, check=False
     )
     if mounted.returncode != 0:
-        pytest.skip(f"a tmpfs cannot be mounted here: {mounted.stderr.strip()}")
+        pytest.skip(
+            "only root can mount a tmpfs" if os.geteuid() else f"cannot mount a tmpfs: {mounted.stderr.strip()}"
+        )
     yield directory
     subprocess.run(["umount", str(directory)], check=True)
