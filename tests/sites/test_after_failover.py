@@ -83,6 +83,7 @@ def test_the_agent_and_the_playbooks_act_on_site_b(sites, failover, tmp_path):
     # Somebody has reinstalled one host of site A, and has started its empty server.
     forget = 'rm -r /etc/custodes/site.json "/etc/systemd/system/$unit.service.d"; systemctl daemon-reload'
     sites.network.run(A[2:], f'{WIPE}{forget}; systemctl enable --now "$unit"')
+    wait_for("the empty server listens", lambda: "status" in sites.ask(A[2], "sys/health"))
     check(failover("a").run())
     assert sites.list_voters("a") == A
 
