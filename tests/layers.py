@@ -110,7 +110,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
     "integration": lambda: _integration("not (vault or extra)", 4, f"--ignore={DRILLS}"),
     "integration-vault": lambda: _integration("(vault or both_products) and not extra", 2),
-    "integration-extra": lambda: _integration("extra and not vault", 5),
+    "integration-extra": lambda: _integration("extra and not vault", 3),
     "integration-extra-vault": lambda: _integration("extra and (vault or both_products)", 2),
     "drills": lambda: [[*PYTEST, "--verbose", DRILLS, "-m", "not (vault or extra)"]],
     "failover": lambda: [[*PYTEST, "--verbose", FAILOVER]],
@@ -179,11 +179,9 @@ LANES: list[list[str]] = [
 # The lanes of `make test-all`. pki is a weekly job of its own, because it first compiles SPIRE.
 ALL_LANES: list[list[str]] = [
     ["integration-extra"],
-    ["integration-extra-vault", "integration-vault", "integration", "logs"],
-    ["molecule-alerts", "molecule", "drills", "other-servers", "newest-ansible"],
-    ["molecule-vault"],
-    ["sites", "unit-all"],
-    ["sites-vault", "failover"],
+    ["molecule-alerts", "molecule", "drills", "other-servers", "newest-ansible", "integration", "logs"],
+    ["sites", "sites-vault"],
+    ["molecule-vault", "integration-extra-vault", "integration-vault", "failover", "unit-all"],
     ["lint", "sanity", "docs"],
 ]
 LOW_PRIORITY = {"lint", "sanity", "docs"}
