@@ -113,7 +113,8 @@ _RELATIVE_LINK = re.compile(r"!?\[(?P<text>[^][]*)\]\((?![a-z]+:)(?P<path>[^)#\s
 class Request:
     """The options of the module vault_recovery_kit. `hosts` has the variables of each host. Paths are absolute.
 
-    `site_b` names those of the hosts that are in the second site.
+    `site_b` names those of the hosts that are in the second site. `files` has the text of further unencrypted files, by
+    their name. Such a file stays if a later request omits it.
     """
 
     cluster_id: str
@@ -124,6 +125,7 @@ class Request:
     url: str = ""
     audit_logs: list[str] = field(default_factory=list)
     site_b: list[str] = field(default_factory=list)
+    files: Mapping[str, str] = field(default_factory=dict)
 
 
 class Content:

@@ -24,12 +24,11 @@ from ..base.files import explain, new_file, read_json
 from ..base.formats import check_format
 from ..base.paths import make_directory, remove_tree
 from .content import COLLECTION, PUBLIC_VARIABLES, UPDATE, VARIABLES, Content, Request, read_collection
+from .location import MARKER
 from .page import format_page
 
 FORMAT = 2
 """In format 1, VARIABLES has all variables, and PUBLIC_VARIABLES does not exist."""
-MARKER = "kit.json"
-"""Has ``format``, ``cluster_id``, ``cluster_name``, and in ``files`` the SHA-256 of each file as it was written."""
 EDITED = "edited"
 """Directory in which an update keeps the kit's files that the user has changed."""
 
@@ -106,14 +105,15 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
         text = content.format_secrets()
         # Each encryption has a new salt.
         encrypted = _read(path / VARIABLES) if existing and existing.text == text else None
-        texts = {**content.list_plain_files(), "README.md": format_page(content)}
+        texts = {**request.files, **content.list_plain_files(), "README.md": format_page(content)}
         files = {
             **content.certificates,
             **{name: one.encode() for name, one in texts.items()},
             VARIABLES: encrypted or cipher.encrypt(text).encode(),
         }
         identity = {"format": FORMAT, "cluster_id": request.cluster_id, "cluster_name": request.cluster_name}
-        files[MARKER] = _format_marker(identity, files)
+        digests = {name: hashlib.sha256(data).hexdigest() for name, data in files.items()}
+        files[MARKER] = _format_marker(identity, {**recorded, **digests})
         pending = {name: data for name, data in files.items() if _read(path / name) != data}
         collection = read_collection(source)
         is_outdated = read_collection(path / "collections" / COLLECTION) != collection
@@ -136,8 +136,7 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
     return {"changed": bool(changes), "path": str(path), "files": sorted(changes), "notes": content.warnings}
 
 
-def _format_marker(identity: Mapping[str, Any], files: Mapping[str, bytes]) -> bytes:
-    digests = {name: hashlib.sha256(data).hexdigest() for name, data in files.items()}
+def _format_marker(identity: Mapping[str, Any], digests: Mapping[str, str]) -> bytes:
     return f"{json.dumps({**identity, 'files': digests}, indent=2, sort_keys=True)}\n".encode()
 
 

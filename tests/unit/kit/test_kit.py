@@ -31,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content i
     Request,
     read_collection,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.secrets import SECRETS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import with_token
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
@@ -128,6 +129,25 @@ def test_a_second_site_adds_its_group_and_its_playbooks_to_an_existing_kit(write
     assert inventory == {"vault": {"hosts": HOSTS}, "vault_site_b": {"hosts": site_b}}
     assert read_kit_hosts(path) == {**HOSTS, **site_b}
     assert sorted(file.name for file in path.glob("fail-*")) == ["fail-back-vault.yml", "fail-over-vault.yml"]
+    assert not (path / kit.EDITED).exists()
+
+
+def test_a_run_is_inside_the_kit_of_its_directory_or_of_its_inventory(write, path, tmp_path, monkeypatch):
+    write()
+    plant(tmp_path, {"kit.json": '{"of": "another program"}'})
+    monkeypatch.chdir(tmp_path)
+    assert find_kit([str(tmp_path / "hosts"), "a,b,"]) is None
+    assert find_kit([str(path / "new-hosts")]) == path
+    monkeypatch.chdir(path)
+    assert find_kit([str(tmp_path / "hosts")]) == path
+
+
+def test_a_further_file_stays_until_a_request_replaces_it(write, path):
+    write(files={"servers.json": "1"})
+    assert not write()["changed"]
+    assert (path / "servers.json").read_text() == "1"
+    write(files={"servers.json": "2"})
+    assert (path / "servers.json").read_text() == "2"
     assert not (path / kit.EDITED).exists()
 
 
