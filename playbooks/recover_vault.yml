@@ -38,9 +38,9 @@
         __active_site_strict: "{{ not hostvars['localhost'].vault_recovery_nodes | default([]) }}"
         __active_site_alone: "{{ __active_site_strict }}"
 
-# plugins/module_utils/recovery/restore/decide.py decides what each step does.
+# plugins/module_utils/recovery/restore/decide.py decides what each step does. The steps run on the first host, localhost.
 - name: Recover Vault
-  hosts: localhost
+  hosts: "{{ ['localhost'] + [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
@@ -50,6 +50,7 @@
           ansible.builtin.import_role:
             name: custodes.security_dr.vault_recovery
             tasks_from: begin
+          run_once: true # noqa: run-once[task]
 
         - name: Step 2 - Check the cluster and plan the recovery
           ansible.builtin.import_role:

@@ -20,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import
 _DATA = {"path": "data_path"}
 _BACKUP = {**_DATA, "wait_timeout": "stop_timeout"}
 _MODULES: dict[str, tuple[str, dict[str, str]]] = {
+    "discover": ("vault_protection_host_info", {}),
     "inspect": ("vault_recovery_node_inspect", {name: name for name in ("lock_path", "data_path", "service")}),
     "lock": ("vault_recovery_lock", {"path": "lock_path", "data_path": "data_path"}),
     "query": ("vault_origin_info", {}),

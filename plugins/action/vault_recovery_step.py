@@ -95,17 +95,18 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         try:
             settings = read_settings(self._add_common_store(args["options"]), task_vars or {})
             settings = replace(settings, escrow_stores=self._read_optional_stores("vault_escrow_stores"))
-            answers = args["answers"]
+            answers, hostvars = args["answers"], (task_vars or {}).get("hostvars", {})
             if previous is None and (hosts := discovery.list_hosts_to_ask(settings)):
-                if not answers:
-                    return {"changed": False, "ended": False, "hosts_to_ask": hosts}
-                settings = discovery.complete_hosts(settings, answers, (task_vars or {})["hostvars"])
-                answers = []
+                request = discovery.request_reports(hosts, hostvars)
+                return {"changed": False, "ended": False, "is_discovering": True, "request": request}
+            if previous and previous.get("is_discovering"):
+                settings = discovery.complete_hosts(settings, answers, hostvars)
+                previous = None
             if previous is None:
                 context = opening.start(settings, terminal, self._task.check_mode)
             else:
                 context = opening.resume(settings, terminal, previous)
-            through = args["through"] or previous["through"]
+            through = args["through"] or args["previous"]["through"]
             return procedures.advance(context, through, answers)
         except CustodesError as error:
             return {"failed": True, "msg": hide_secrets(settings, str(error)), "error_type": type(error).__name__}

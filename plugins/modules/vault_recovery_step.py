@@ -46,8 +46,6 @@ options:
   answers:
     description:
       - Results of M(custodes.security_dr.vault_recovery_request) for the operations of the last request.
-      - At the start of a run, results of M(custodes.security_dr.vault_protection_host_info) for the hosts without
-        C(vault_api_addr).
     type: list
     elements: dict
     default: []

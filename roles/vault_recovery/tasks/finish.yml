@@ -4,5 +4,6 @@
     through: 7
     options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
-    answers: "{{ __vault_recovery_answers.results | default([]) }}"
+    answers: "{{ __vault_recovery_answers }}"
+  run_once: true # noqa: run-once[task]
   register: vault_recovery_result

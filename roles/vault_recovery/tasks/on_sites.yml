@@ -13,14 +13,13 @@
 
 - name: Perform a request of the recovery, or ask the operator
   ansible.builtin.include_tasks: "{{ vault_recovery_result.request.task }}.yml"
-  run_once: true # noqa: run-once[task]
   when: vault_recovery_result.request.task != 'on_sites'
 
 - name: Continue the change of the site
   custodes.security_dr.vault_recovery_step:
     options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result }}"
-    answers: "{{ __vault_recovery_answers.results | default([]) + __vault_recovery_site_answers }}"
+    answers: "{{ __vault_recovery_answers + __vault_recovery_site_answers }}"
   run_once: true # noqa: run-once[task]
   register: vault_recovery_result
 

@@ -6,8 +6,8 @@
     options:
       id: "{{ vault_recovery_result.lock_id }}"
     host:
-      lock_path: "{{ hostvars[item].vault_recovery_lock_path | default(vault_recovery_lock_path) }}"
+      lock_path: "{{ hostvars[item].vault_recovery_lock_path | default(hostvars.localhost.vault_recovery_lock_path) | default(vault_recovery_lock_path) }}"
   delegate_to: "{{ item }}"
   connection: ssh
   become: true
-  loop: "{{ vault_recovery_result.unlock | default([]) }}"
+  loop: "{{ vault_recovery_result.unlock | default([]) | select('in', __vault_recovery_own_hosts) | list }}"

@@ -4,7 +4,8 @@
     through: 6
     options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
-    answers: "{{ __vault_recovery_answers.results | default([]) }}"
+    answers: "{{ __vault_recovery_answers }}"
+  run_once: true # noqa: run-once[task]
   register: vault_recovery_result
 
 - name: Continue step 6 if it needs the operator or the hosts

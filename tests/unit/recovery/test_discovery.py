@@ -41,7 +41,7 @@ def settings(down, tmp_path):
 
 def answer(api_addr, name="vault-1", address=OWN, hostname="unresolved"):
     server = {} if api_addr is None else {"api_addr": api_addr, "service": "secrets"}
-    return {"item": name, "host": {"hostname": hostname, "addresses": [address, "127.0.0.1"], "server": server}}
+    return {"item": {"host": name}, "host": {"hostname": hostname, "addresses": [address, "127.0.0.1"], "server": server}}
 
 
 def find_urls(settings, *answers):
@@ -85,7 +85,7 @@ def test_an_address_without_a_node_is_skipped(settings, down):
     [
         (answer(None), "HTTP 502"),
         (answer(URL, address="192.0.2.9"), URL),
-        ({"item": "vault-1", "msg": "Missing sudo password"}, "Missing sudo password"),
+        ({"item": {"host": "vault-1"}, "error": "Missing sudo password"}, "Missing sudo password"),
     ],
 )
 def test_a_failure_names_the_host_the_observation_and_the_variable(settings, down, given, observed):

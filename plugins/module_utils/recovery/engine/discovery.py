@@ -24,6 +24,8 @@ from ...vault.client import VaultClient
 from ...vault.health import read_health
 from .context import make_connection
 from .journal import Journal
+from .operations import get_host
+from .run import Operation, Request
 from .settings import Host, Settings
 
 _DEFAULT_PORT = 8200
@@ -56,18 +58,27 @@ def list_hosts_to_ask(settings: Settings) -> list[str]:
     return [host.name for host in settings.hosts if not host.url]
 
 
+def request_reports(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> Request:
+    """Return the request for the answers that `complete_hosts` needs. It comes before the run has a journal."""
+    operations = []
+    for host in hosts:
+        options = {"service": hostvars[host].get("vault_recovery_service")}
+        operations.append(Operation(host=host, name="discover", options=options, settings={}, request=""))
+    return Request(step="", task="on_hosts", title="Read the address of each server", operations=operations)
+
+
 def complete_hosts(settings: Settings, answers: Sequence[Mapping[str, Any]], hostvars: Mapping[str, Any]) -> Settings:
     """Return the settings with an address for each host.
 
     Args:
-        answers: results of the module vault_protection_host_info, each with its host in ``item``.
+        answers: results of the module vault_protection_host_info, each with its operation in ``item``.
         hostvars: the variables of each host in the inventory.
 
     Raises:
         RecoveryError: the address of a host cannot be found.
         FileError: the journal of the previous run is unusable.
     """
-    reports = {answer["item"]: _read_report(answer) for answer in answers}
+    reports = {get_host(answer): _read_report(answer) for answer in answers}
     advertised = [report.api_addr for report in reports.values()]
     # One host can own a floating address, but only for now.
     shared = {url for url in advertised if advertised.count(url) > 1}
@@ -89,9 +100,8 @@ def complete_hosts(settings: Settings, answers: Sequence[Mapping[str, Any]], hos
 
 def _read_report(answer: Mapping[str, Any]) -> Report:
     if "host" not in answer:
-        output = [answer.get("msg"), answer.get("module_stderr")]
-        cause = " ".join(filter(None, output)).strip().rstrip(".")
-        raise _refuse(answer["item"], f"Ansible cannot inspect the host: {cause}.", "Give Ansible root access to it")
+        cause = answer["error"].strip().rstrip(".")
+        raise _refuse(get_host(answer), f"Ansible cannot inspect the host: {cause}.", "Give Ansible root access to it")
     facts = answer["host"]
     server = facts["server"]
     api_addr = normalize_address(server.get("api_addr", "")).rstrip("/")

@@ -78,6 +78,9 @@ def _take_answers(context: Context, step: BaseStep, request: Request, answers: A
         return step.need.get_answer(context.settings) is not None
     request_id = request["operations"][0]["request"]
     context.answers = [dict(one) for one in answers if one["item"]["request"] == request_id]
+    # The hosts answer simultaneously. The steps get the answers in the order of the request.
+    positions = {(one["host"], one["name"]): number for number, one in enumerate(request["operations"])}
+    context.answers.sort(key=lambda one: positions.get((one["item"]["host"], one["item"]["name"]), 0))
     return len(context.answers) == len(request["operations"])
 
 

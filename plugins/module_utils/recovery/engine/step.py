@@ -20,7 +20,8 @@ class OnHosts(NamedTuple):
     """The part of a step that the playbook performs on hosts.
 
     Attributes:
-        ask: returns the operations, and changes nothing. Without any, the step goes on at once.
+        ask: returns the operations, and changes nothing. Without any, the step goes on at once. The hosts may
+            work simultaneously, but no ``start`` begins before the operations ahead of it have ended on all hosts.
         intend: runs before `ask`, and writes the intent of the operations to the journal.
         task: the role's task file that performs the operations.
     """
