@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import hashlib
 import ipaddress
+import itertools
 import json
 import os
 import pwd
@@ -142,6 +143,7 @@ class Hosts:
         self._mounts = dict(mounts or {})
         self._options = options
         self._internal = internal
+        self._host_numbers = itertools.count(11)
         self._run = f"custodes-{secrets.token_hex(3)}"
         self._owner = f"{os.getpid()}.{_started(os.getpid())}"
 
@@ -178,12 +180,24 @@ class Hosts:
 
     def stop(self) -> None:
         """Remove the hosts and their network."""
-        for host in self.hosts:
-            with suppress(LabError):
-                podman("exec", host.container, "timeout", "10", "sh", "-c", _END_SESSIONS)
+        self._end_sessions()
         if not missing_hosts():
             _remove(lambda owner: owner == self._owner)
         self.hosts = []
+
+    def delete_hosts(self) -> None:
+        """Remove the hosts, and keep their network. In an internal network, later hosts get other addresses."""
+        self._end_sessions()
+        while self.hosts:
+            podman("rm", "--force", "--time=0", "--volumes", self.hosts.pop().container)
+
+    def keep_gateway(self) -> None:
+        """Start an idle container, because the address of the gateway exists only while the network has one."""
+        address = ipaddress.ip_network(self.subnet)[2]
+        options = (f"--label={_LABEL}={self._owner}", f"--network={self._run}", f"--ip={address}")
+        podman("run", "--detach", *options, host_image(), "sleep", "infinity")
+        # Otherwise, the bridge can take another MAC address whenever a host comes or goes.
+        as_root("ip", "link", "set", "dev", self.bridge, "address", mac_address(self.gateway))
 
     def host(self, name: str) -> Host:
         """Return the host with this name."""
@@ -215,6 +229,11 @@ class Hosts:
             "ansible_python_interpreter": "/usr/bin/python3",
         }
 
+    def _end_sessions(self) -> None:
+        for host in self.hosts:
+            with suppress(LabError):
+                podman("exec", host.container, "timeout", "10", "sh", "-c", _END_SESSIONS)
+
     def _create(self, name: str, image: str, options: Sequence[str]) -> Host:
         volumes = [f"--volume={source}:{target}:ro" for source, target in self._mounts.items()]
         # Without SYS_ADMIN, systemd starts units without their sandbox.
@@ -224,7 +243,7 @@ class Hosts:
         rights += ["--security-opt=apparmor=unconfined", "--security-opt=label=disable"]
         network = ["--network", self._run, "--network-alias", name, "--hostname", name]
         if self._internal:
-            address = str(ipaddress.ip_network(self.subnet)[11 + len(self.hosts)])
+            address = str(ipaddress.ip_network(self.subnet)[next(self._host_numbers)])
             network += [f"--ip={address}", f"--mac-address={mac_address(address)}"]
         # Without systemd, podman puts all containers into one cgroup. Together, they then get as little CPU time as one
         # session of the other tests, and a scan of 0.3 s takes 10 s.

@@ -56,6 +56,7 @@ def type_command(
     answers: Mapping[str, str],
     *,
     show: Callable[[str], object] = len,
+    before_answer: Callable[[str], object] = len,
     timeout: float = 1800,
 ) -> Transcript:
     """Run one program with its arguments, in the syntax of the shell.
@@ -63,6 +64,7 @@ def type_command(
     Args:
         answers: the text to type, by a regular expression for the question. The first match applies.
         show: receives the output as it arrives.
+        before_answer: receives the pattern of each question while the program waits for the answer.
 
     Raises:
         LabError: a question has no answer, or the command does not end in time.
@@ -91,6 +93,7 @@ def type_command(
                 pattern = next((one for one in answers if re.search(one, question)), None)
                 if pattern is None or asked.count(pattern) == 5:
                     raise LabError(f"`{command}` stopped at a question that has no answer:\n{output[-5000:]}")
+                before_answer(pattern)
                 os.write(keyboard, f"{answers[pattern]}\r".encode())
                 asked.append(pattern)
                 answered_to = len(output)

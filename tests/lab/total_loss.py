@@ -1,0 +1,317 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A cluster that loses its machines and its operator's home directory. Only the store and a copy of the kit remain.
+
+Vault has a simulated AWS KMS and certificates of an outside CA. OpenBao has a Shamir seal and certificates of its own
+PKI. The hosts resolve each other's names. The controller does not: only its SSH configuration has their addresses.
+"""
+
+import http.client
+import json
+import secrets
+import shutil
+import ssl
+import tempfile
+from contextlib import closing, contextmanager, suppress
+from pathlib import Path
+
+from . import handmade
+from .binaries import server
+from .estate import format_seal
+from .hosts import USER, Hosts, wheels
+from .lab import Lab
+from .operator_shell import create_home
+from .pki import write_private
+from .playbook import Run, ansible_playbook
+from .processes import LabError, spawn, wait_for
+from .sites import BUCKET, KIT_PASSWORD, check, select_server
+
+DOMAIN = "vault.test"
+NEW_HOSTS = "new-hosts"
+RECOVER = ("-i", NEW_HOSTS, "recover-vault.yml")
+BESIDE_KIT = (NEW_HOSTS, "vault-recovery", "__pycache__")
+"""Names in the kit's directory that are no part of the kit."""
+
+_LARGE_BYTES = 16 << 20
+_STRIP = "rm -f /usr/bin/openssl /etc/apt/sources.list /etc/apt/sources.list.d/*"
+_WRITE = 'while [ $# -gt 0 ]; do mkdir -p "${1%/*}"; printf %s "$2" > "$1"; shift 2; done'
+_SSH_CONFIG = """\
+User {user}
+IdentityFile {key}
+UserKnownHostsFile /dev/null
+StrictHostKeyChecking no
+LogLevel ERROR
+ControlMaster auto
+ControlPersist 60s
+"""
+_SIGNER_POLICY = """\
+path "pki/sign/servers" { capabilities = ["update"] }
+path "pki/roles*" { capabilities = ["read", "list"] }
+"""
+
+
+class World:
+    """The hosts, the store and the operator's machine.
+
+    Attributes:
+        withheld: the values in the server's environment file that must not leave a node.
+        ca_file: the CA that the clients have always trusted.
+        environment: that of the operator's shell. After a loss, it has nothing about Vault or the store.
+    """
+
+    def __init__(self, lab, network, *, quick):
+        self.lab, self._network, self._quick = lab, network, quick
+        self.has_own_pki = server().product == "OpenBao"
+        self.s3 = lab.seaweedfs
+        self.store = f"s3://{self.s3.create_bucket(BUCKET)}/prod?endpoint_url={self.s3.endpoint}"
+        self.ca_file = lab.authority.ca_file
+        self.token, self.pki_token, self.shares = "", "", []
+        self.ssh_config = lab.directory / "ssh_config"
+        self.ssh_config.write_text(_SSH_CONFIG.format(user=USER, key=network.key_file))
+        self._generation, self._saved_objects = 0, None
+        self._saved_kit = lab.directory / "saved-kit"
+        self._create_home(has_collection=True)
+        if self.has_own_pki:
+            self._seal, self.withheld = "", {"METRICS_LICENSE": secrets.token_hex(16)}
+        else:
+            kms = lab.moto
+            self._seal = format_seal(
+                "awskms", {"region": kms.region, "endpoint": kms.endpoint, "kms_key_id": kms.key_id}
+            )
+            self.withheld = {"AWS_ACCESS_KEY_ID": kms.access_key, "AWS_SECRET_ACCESS_KEY": kms.secret_key}
+
+    @property
+    def hosts(self):
+        return self._network.hosts
+
+    @property
+    def kit(self):
+        return self.home / "vault-kit"
+
+    def install(self, size):
+        """Install and initialize the cluster, and give the operator a login and the file `inventory`."""
+        self._add_hosts("old", size, self.home / "inventory", [f"--volume={server().path}:/mnt/program:ro"])
+        for host in self.hosts:
+            self._write_files(host, self.list_server_files(host))
+            self._write_certificate(host, *(file.read_text() for file in self.issue(host)))
+            self.run(host, f"install -D /mnt/program {handmade.PROGRAM}{handmade.SET_UP}")
+            self.run(host, f"systemctl start {handmade.SERVICE}")
+        self._initialize()
+        if self.has_own_pki:
+            self._move_to_own_pki()
+        else:
+            self.write("sys/audit/main", type="file", options={"file_path": handmade.AUDIT_LOG})
+        self.write("sys/mounts/apps", type="kv")
+        self.write("apps/first", value="first")
+        wait_for("all nodes vote", lambda: len(self.list_voters()) == size, 180)
+        self.environment |= {
+            "VAULT_ADDR": f"https://{self.hosts[0].address}:8200",
+            "VAULT_CACERT": str(shutil.copy(self.ca_file, self.home / "ca.pem")),
+            "VAULT_TOKEN": self.token,
+        }
+
+    def list_server_files(self, host):
+        environment = {"GOMAXPROCS": "1", "AWS_EC2_METADATA_DISABLED": "true", **self.withheld}
+        return handmade.list_files(host, self.hosts, self._seal, environment, quick=self._quick)
+
+    def issue(self, host):
+        """Let the outside CA write NAME.pem and NAME.key to its directory, and return both paths."""
+        return self.lab.authority.issue(host.name, [host.name, host.address])
+
+    def protect(self):
+        """Run protect_vault. Only Vault's run gets the key shares, for the escrow snapshot."""
+        run = self.start(
+            *("-i", "inventory", "custodes.security_dr.protect_vault"),
+            cwd=self.home,
+            vault_store=self.store,
+            vault_store_credentials={"access_key": self.s3.access_key, "secret_key": self.s3.secret_key},
+            vault_kit_password=KIT_PASSWORD,
+            vault_key_shares=[] if self.has_own_pki else self.shares,
+        )
+        return check(run.finish())
+
+    def lose(self):
+        """Delete the hosts and the home directory. A new home at another path has only a copy of the kit."""
+        if not self.kit.exists():
+            raise LabError(f"There is no kit at {self.kit}, so nothing was deleted. Protect the cluster first.")
+        self._network.delete_hosts()
+        self._replace_home(self.kit)
+        if self._saved_objects is None:
+            self._saved_objects = self.read_objects()
+            shutil.copytree(self.kit, self._saved_kit)
+
+    def reset(self):
+        """Return to the moment after the first loss."""
+        if self._saved_objects is None:
+            raise LabError("There is no state to return to. Lose the cluster first.")
+        self._network.delete_hosts()
+        self._replace_home(self._saved_kit)
+        objects = self.read_objects()
+        for key in objects.keys() - self._saved_objects.keys():
+            self.s3.s3().delete_object(Bucket=BUCKET, Key=key)
+        for key, content in self._saved_objects.items() - objects.items():
+            self.s3.s3().put_object(Bucket=BUCKET, Key=key, Body=content)
+
+    def blank(self, count):
+        """Replace the hosts with blank ones that have new names and addresses, and list them in NEW_HOSTS."""
+        if self._saved_objects is None:
+            raise LabError("The first cluster still runs. Lose it first.")
+        self._network.delete_hosts()
+        self._generation += 1
+        self._add_hosts(f"new{self._generation}", count, self.kit / NEW_HOSTS, [])
+
+    @property
+    def answers(self):
+        """The variables that answer each question of a recovery but that about the takeover."""
+        answers = {"vault_recovery_server_secrets": self.withheld}
+        if self.has_own_pki:
+            answers |= {"vault_key_shares": self.shares, "vault_recovery_pki_token": self.pki_token}
+        return answers
+
+    def start(self, *arguments, cwd=None, **variables):
+        """Start ansible-playbook without a terminal, by default in the kit."""
+        directory = Path(tempfile.mkdtemp(prefix="run-", dir=self.lab.directory))
+        write_private(directory / "variables.json", json.dumps(variables).encode())
+        write_private(directory / "password", KIT_PASSWORD.encode())
+        command = [*ansible_playbook(), *arguments, "-e", f"@{directory}/variables.json"]
+        cwd = cwd or self.kit
+        environment = self.environment | {
+            "PWD": str(cwd),
+            "ANSIBLE_ASK_VAULT_PASS": "false",
+            "ANSIBLE_VAULT_PASSWORD_FILE": str(directory / "password"),
+        }
+        with (directory / "output").open("wb") as log:
+            return Run(spawn(command, log, env=environment, cwd=cwd), directory / "output", cwd / "vault-recovery")
+
+    def run(self, host, script, *arguments):
+        """Run a shell script as root, and return its output. Raises LabError."""
+        return self._network.run(host.name, "sh", "-ec", script, "sh", *arguments)
+
+    def ask(self, host, path, body=None, *, verify=True):
+        """Send a request with the root token. Return the fields and the `status` of the answer, or the `error`.
+
+        With `verify`, the client trusts only `ca_file`.
+        """
+        context = ssl.create_default_context(cafile=self.ca_file)
+        if not verify:
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        headers = {"X-Vault-Token": self.token}
+        try:
+            with closing(http.client.HTTPSConnection(host.address, 8200, timeout=120, context=context)) as connection:
+                connection.request("PUT" if body else "GET", f"/v1/{path}", body and json.dumps(body), headers)
+                response = connection.getresponse()
+                answer = json.loads(response.read() or "{}")
+        except OSError as error:
+            return {"status": None, "error": str(error)}
+        return {**answer, **(answer.get("data") or {}), "status": response.status}
+
+    def write(self, path, **body):
+        """Return the answer to a write. Repeat it, because a new leader and a new mount refuse the first ones."""
+        answers = []
+
+        def is_accepted():
+            answers.append(self.ask(self.hosts[0], path, body))
+            return answers[-1]["status"] in (200, 204)
+
+        with suppress(LabError):
+            wait_for(path, is_accepted)
+            return answers[-1]
+        raise LabError(f"Cannot write {path}: {answers[-1]}")
+
+    def list_voters(self):
+        """Return the node ID of each voter."""
+        answer = self.ask(self.hosts[0], "sys/storage/raft/configuration", verify=False)
+        return [one["node_id"] for one in answer.get("config", {}).get("servers", []) if one["voter"]]
+
+    def list_objects(self):
+        """Return the size, the checksum and the time of each object in the store."""
+        return {one["Key"]: one for one in self.s3.s3().list_objects_v2(Bucket=BUCKET).get("Contents", [])}
+
+    def list_snapshots(self):
+        return {key for key in self.list_objects() if key.endswith(".snap") and "/escrow/" not in key}
+
+    def read_objects(self):
+        """Return the content of each object but the programs."""
+        keys = [key for key, one in self.list_objects().items() if one["Size"] < _LARGE_BYTES]
+        return {key: self.s3.s3().get_object(Bucket=BUCKET, Key=key)["Body"].read() for key in keys}
+
+    def _create_home(self, *, has_collection):
+        self.home = Path(tempfile.mkdtemp(prefix="home-", dir=self.lab.directory))
+        self.environment = {
+            **create_home(self.home, has_collection=has_collection),
+            # ssh ignores HOME. This also turns off Ansible's compression, which only costs CPU time on local hosts.
+            "ANSIBLE_SSH_ARGS": f"-F {self.ssh_config}",
+            # This directory simulates the controller's package index.
+            "PIP_NO_INDEX": "1",
+            "PIP_FIND_LINKS": str(wheels()),
+        }
+        (self.home / ".ansible.cfg").write_text("[defaults]\ninternal_poll_interval = 0.01\n")
+
+    def _replace_home(self, kit):
+        lost = self.home
+        self._create_home(has_collection=False)
+        shutil.copytree(kit, self.kit, ignore=shutil.ignore_patterns(*BESIDE_KIT))
+        shutil.rmtree(lost)
+
+    def _add_hosts(self, prefix, count, inventory, options):
+        for number in range(1, count + 1):
+            host = self._network.add(f"{prefix}-{number}.{DOMAIN}", options)
+            self.run(host, _STRIP)
+            with self.ssh_config.open("a") as config:
+                config.write(f"Host {host.name}\n  HostName {host.address}\n")
+        inventory.write_text("[vault]\n" + "".join(f"{host.name}\n" for host in self.hosts))
+
+    def _write_files(self, host, files):
+        self.run(host, _WRITE, *(word for pair in files.items() for word in pair))
+
+    def _write_certificate(self, host, certificate, key):
+        files = {handmade.CA: self.ca_file.read_text(), handmade.CERTIFICATE: certificate, handmade.KEY: key}
+        self._write_files(host, files)
+
+    def _wait(self, host, path, field):
+        try:
+            wait_for(f"{field} in {path} of {host.name}", lambda: self.ask(host, path).get(field), 120)
+        except LabError as error:
+            raise LabError(f"{error}\n{self.run(host, f'journalctl -n 20 -u {handmade.SERVICE}')}") from None
+
+    def _initialize(self):
+        kind = "recovery" if self._seal else "secret"
+        self._wait(self.hosts[0], "sys/seal-status", "type")
+        keys = self.write("sys/init", **{f"{kind}_shares": 3, f"{kind}_threshold": 2})
+        self.token = keys["root_token"]
+        self.shares = keys["recovery_keys_base64" if self._seal else "keys_base64"][:2]
+        for host in self.hosts:
+            # A node accepts no share before it has joined the leader.
+            self._wait(host, "sys/seal-status", "initialized")
+            for share in () if self._seal else self.shares:
+                self.ask(host, "sys/unseal", {"key": share})
+            self._wait(host, "sys/leader", "leader_address")
+        if self._quick:
+            self.write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
+
+    def _move_to_own_pki(self):
+        self.write("sys/mounts/pki", type="pki", config={"max_lease_ttl": "8760h"})
+        root = self.write("pki/root/generate/internal", common_name="prod root", key_type="ec", ttl="8760h")
+        self.write("pki/roles/servers", allowed_domains=DOMAIN, allow_subdomains=True, key_type="ec", ttl="2160h")
+        self.write("sys/policies/acl/signer", policy=_SIGNER_POLICY)
+        self.pki_token = self.write("auth/token/create-orphan", policies=["signer"])["auth"]["client_token"]
+        issued = {one: self.write("pki/issue/servers", common_name=one.name, ip_sans=one.address) for one in self.hosts}
+        self.ca_file = self.lab.directory / "own-ca.pem"
+        self.ca_file.write_text(f"{root['certificate']}\n")
+        for host, answer in issued.items():
+            self._write_certificate(host, answer["certificate"], answer["private_key"])
+            self.run(host, f"systemctl reload {handmade.SERVICE}")
+            self._wait(host, "sys/leader", "leader_address")
+
+
+@contextmanager
+def start_world(product, size, *, quick=True):
+    """Yield a world with an unprotected cluster. Without `quick`, the servers have their default timings."""
+    select_server(product)
+    with Lab() as lab, Hosts(lab.directory / "hosts", [], internal=True) as network:
+        network.keep_gateway()
+        lab.address = network.gateway
+        world = World(lab, network, quick=quick)
+        world.install(size)
+        yield world
