@@ -8,11 +8,13 @@
 # With the group `vault_site_b`, it talks to the active site, and installs the agent on both. Run deploy_vault for site B first.
 #
 # vault_store  Store for the snapshots: a URL, a dictionary, or a directory on the nodes. Default: the store of the last run.
-# vault_rpo  Age of the newest snapshot that you accept. Default: 30m.
+# vault_rpo  Age of the newest snapshot that you accept. Default: 30m, or inside a kit, that of the kit.
+# vault_protect_state  With `absent`, remove the agents and the playbook's objects in Vault. The snapshots and the kit stay. Default: present.
+# vault_protect_confirm  Name of the cluster, to confirm `absent` without a terminal.
 # vault_protect_prove_again  Restore a new snapshot although an earlier one is proven. Default: false.
 # vault_protect_test_on_nodes  With auto-unseal, restore a snapshot every night in a sandbox on a standby node. Default: true.
 # vault_kit_store_credentials  Key with which the kit reads the store, or `ask`. Default: that of the last run, or the agent's key.
-# vault_kit_directory  Directory on the controller for the recovery kit. Default: vault-kit.
+# vault_kit_directory  Directory on the controller for the recovery kit. Default: the kit that the run is inside of, or else vault-kit.
 # vault_failover_command  With a second site, the command of fail_over_vault, for the kit. Default: that of the last run.
 # vault_protect_vault  Connection and login options of the Vault modules. Default: the environment and ~/.vault-token.
 # vault_recovery_kubernetes  StatefulSet, if Vault runs in Kubernetes. The playbook then writes a CronJob, and needs no inventory.
@@ -36,6 +38,9 @@
         {{ q('ansible.builtin.inventory_hostnames', [hostvars['localhost'].vault_snapshot_hosts | default(__vault_protect_groups)] | flatten
         | join(',') or '!all') if __vault_protect_groups else [] }}
       testers: "{{ groups['vault_restore_test'] | default([]) }}"
+    __vault_protect_options: "{{ __vault_protect_hosts | combine(dict(facts='__vault_snapshot_inspection', sites=__vault_protect_sites)) }}"
+    __vault_protect_first: "{{ __vault_protect_hosts.nodes | first | default('localhost') }}"
+    __vault_protect_wanted: "{{ hostvars[__vault_protect_first].vault_protect_state | default(vault_protect_state) | default('present', true) }}"
   tasks:
     - name: Check the selected hosts and tags
       custodes.security_dr._check_selection:
@@ -53,7 +58,7 @@
 
     - name: Read the settings of the server and of an installed agent
       custodes.security_dr.vault_protection_host_info:
-        name: "{{ vault_snapshot_name | default('') }}"
+        name: "{{ vault_snapshot_name | default(vault_protect_agent.variables.vault_snapshot_name) | default('') }}"
         python: "{{ vault_snapshot_python | default(omit) }}"
         service: "{{ vault_recovery_service | default(omit, true) }}"
         port: "{{ vault_api_addr | default('') | custodes.security_dr.server_address | urlsplit('port') | default(omit, true) }}"
@@ -67,10 +72,14 @@
       ignore_unreachable: true
       when: inventory_hostname in __vault_protect_hosts.values() | flatten | difference(__vault_protect_sites.record.outdated | default([]))
 
+    - name: Remove the protection
+      ansible.builtin.include_tasks: tasks/remove_protection.yml
+      when: __vault_protect_wanted != 'present'
+
     - name: Check everything, ask the questions, and create the canary and the logins
       custodes.security_dr.vault_protection:
         step: prepare
-        options: "{{ __vault_protect_hosts | combine(dict(facts='__vault_snapshot_inspection', extra=__vault_protect_extra, sites=__vault_protect_sites)) }}"
+        options: "{{ __vault_protect_options | combine(dict(extra=__vault_protect_extra)) }}"
       vars:
         # Only -e overrides this variable of the task.
         vault_snapshot_destinations: null
@@ -79,13 +88,14 @@
       run_once: true # noqa: run-once[task]
       register: __vault_protect_prepared
       no_log: true
+      when: __vault_protect_wanted == 'present'
 
     # The previous task uses no_log, which would also hide its error message.
     - name: Fail if the cluster cannot be protected
       ansible.builtin.fail:
         msg: "Cannot protect the cluster. {{ __vault_protect_prepared.problem }}"
       run_once: true # noqa: run-once[task]
-      when: __vault_protect_prepared.problem | length > 0
+      when: __vault_protect_prepared.problem | default('') | length > 0
 
 - name: Install the agents
   hosts: "{{ __vault_protect_plan.hosts | list if __vault_protect_plan.continues | default(false) and __vault_protect_plan.hosts else '!all' }}"
@@ -134,15 +144,16 @@
           ansible.builtin.fail:
             msg: >-
               Cannot set up the snapshots: see the error above. Each host has its previous configuration again, and the kit holds the
-              logins that this run has created. Fix the cause, and run the playbook again.
+              logins that this run has created. Fix the cause, and run the playbook again. If the plan has issued a secret ID, then replace
+              your copies of the kit.
 
 - name: Finish on the controller
   hosts: localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Finish, unless check mode has ended with the plan
-      when: __vault_protect_prepared.continues
+    - name: Finish, unless the run has ended with a plan or a removal
+      when: __vault_protect_prepared.continues | default(false)
       block:
         - name: Write the CronJob, and take a snapshot that contains the logins
           ansible.builtin.include_tasks:

@@ -135,7 +135,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             job["snapshot"] = self._agent.build_job(
                 granted.get("role_id") or _PLACEHOLDER,
                 granted.get("secret_id") or self._facts["credentials"].get(SECRET_ID) or _PLACEHOLDER,
-                checks_login=self._agent.settings.lacks_login and not self._site_state["stopped"],
+                checks_login=not self._agent.settings.has_own_login and not self._site_state["stopped"],
                 is_requested=plan.is_requested or any(one.get("changed") for one in grants),
             )
         return job

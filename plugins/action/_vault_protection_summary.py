@@ -14,18 +14,17 @@ from typing import Any
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_assessment_report import show
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, VaultCipher, build_request
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import Results, summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,
@@ -41,7 +40,6 @@ SPEC: dict[str, dict[str, Any]] = {
     "seal_region": {"type": "str", "default": ""},
     "sites": {"type": "dict", "default": {}},
 }
-_KEEP = "Keep a copy outside of Vault, and its password in another place."
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -66,7 +64,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         try:
             kit = self._write_kit()
             state, has_changed = "The snapshots are scheduled, and the kit is written.", kit["changed"]
-            lines += [f"The recovery kit is in {kit['path']}. {_KEEP}", *kit["notes"], *plan.notes]
+            lines += [f"The recovery kit is in {kit['path']}.", *kit["notes"], *plan.notes]
             Display().display("\n".join(lines))
             directory = Path(controller_path(self._args["directory"])).absolute()
             files = show(self._assess(), directory, check_mode=self._task.check_mode, is_brief=True)
@@ -81,10 +79,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return {host: to_plain(step.read(self._variables, host)) for host in self._args["hosts"]}
 
     def _write_kit(self) -> dict[str, Any]:
-        path = Path(controller_path(self._plan.kit_directory))
-        request = build_request(self._variables, self._plan.kit)
-        cipher = VaultCipher(self._templar, self._plan.kit_password)
-        return write_kit(path, request, cipher, ROOT, check_mode=self._task.check_mode)
+        plan = self._plan
+        kit = CurrentKit(self._templar, self._variables, plan.kit_directory)
+        result = kit.write(plan.kit_password, plan.kit, check_mode=self._task.check_mode)
+        return {**result, "notes": [*kit.advise_on_copies(plan.kit_password, plan.kit_before), *result["notes"]]}
 
     def _assess(self) -> dict[str, Any]:
         plan, args = self._plan, self._args

@@ -9,7 +9,7 @@ import base64
 import os
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
@@ -17,17 +17,16 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase
-from ansible.template import trust_as_template
+from ansible.template import Templar, trust_as_template
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, VaultCipher, build_request
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import History
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import VAULT_CA
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
@@ -42,6 +41,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
@@ -86,13 +86,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _prepare(self, options: Mapping[str, Any]) -> dict[str, Any]:
         """Return the plan, or ``problem``. A failed task would hide its message."""
         preparation, given = None, {}
+        reader = SiteReader(self._templar, self._variables)
         try:
-            given = self._read_settings(options["nodes"])
-            site = self._read_site(options, given)
+            given = reader.read_settings(options["nodes"])
+            site = reader.read_site(options, given, check_mode=self._task.check_mode)
             with auth.session(Connection.from_options(site.admin), site.admin) as client:
                 preparation = Preparation(site, client)
                 work = preparation.run()
-            self._add_packages(work.hosts, site)
+            add_packages(work.hosts, site)
+            work.controller.kit_before.update(reader.kit.fingerprint)
             return {**asdict(work), "problem": ""}
         except (CustodesError, AnsibleError, ValueError) as error:
             done = preparation.done if preparation else []
@@ -100,14 +102,52 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             state = f"These steps are done: {'; '.join(done)}." if done else "Nothing was changed."
             return {"changed": bool(done), "problem": f"{message.replace(' Nothing was changed.', '')} {state}"}
 
-    def _add_packages(self, plans: Mapping[str, HostPlan], site: Site) -> None:
-        source = wheels.Source(uses_controller=True, check_mode=site.check_mode, warn=Display().warning)
-        for host in {host.name: host for host in (*site.agents, *site.testers)}.values():
-            plan = plans.get(host.name)
-            if plan and (stores := plan.list_stores()):
-                plan.packages = source.plan(host.variables, host.facts["python"], stores)
+    def read_history(self, directory: str) -> History | None:
+        """See `proof.Node`."""
+        facts = self._call(f"{_PREFIX}vault_protection_host_info", directories=[directory])["host"]
+        history: History | None = facts["directories"].get(directory)
+        return history
 
-    def _read_settings(self, nodes: list[str]) -> dict[str, Any]:
+    def fetch(self, path: str, dest: Path, *, as_root: bool) -> None:
+        """See `proof.Node`."""
+        if as_root:
+            with new_file(dest) as file:
+                file.write(base64.b64decode(self._call("ansible.builtin.slurp", src=path)["content"]))
+            return
+        try:
+            self._connection.fetch_file(path, str(dest))
+        except AnsibleError as error:
+            raise ProtectionError(f"Cannot copy {path} from the node: {error}") from error
+
+    def put(self, source: Path, path: str) -> None:
+        """See `proof.Node`."""
+        owner = self._call("ansible.builtin.stat", path=str(Path(path).parent), follow=True)["stat"]
+        content = base64.b64encode(source.read_bytes()).decode()
+        self._call(f"{_PREFIX}safe_file", path=path, content=content, mode="0600", uid=owner["uid"], gid=owner["gid"])
+
+    def _call(self, module: str, **options: Any) -> dict[str, Any]:
+        try:
+            result: dict[str, Any] = self._execute_module(module, options, task_vars=self._variables)
+        except AnsibleError as error:
+            result = {"failed": True, "msg": str(error)}
+        if result.get("failed"):
+            raise ProtectionError(f"The module {module} failed on {self._task.delegate_to}: {result.get('msg')}")
+        return result
+
+
+class SiteReader:
+    """Reads the input of protect_vault from Ansible's variables. The methods raise CustodesError and AnsibleError.
+
+    Attributes:
+        kit: the kit of `read_site`.
+    """
+
+    kit: CurrentKit
+
+    def __init__(self, templar: Templar, task_vars: Mapping[str, Any]) -> None:
+        self._templar, self._variables = templar, task_vars
+
+    def read_settings(self, nodes: list[str]) -> dict[str, Any]:
         """Return the variables of the cluster. They may belong to the group all, or only to the group vault."""
         names = (*SETTINGS, "vault_key_shares", "vault_protect_vault", "vault_recovery_kubernetes")
         names += tuple(f"vault_recovery_{name}" for name in ("ca_cert", "tls_server_name", "resolve"))
@@ -153,72 +193,61 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return bool(to_plain(self._templar.template(self._variables[name])) != to_plain(inventory[name]))
         return False
 
-    def _read_site(self, options: Mapping[str, Any], settings: dict[str, Any]) -> Site:
+    def read_host(self, name: str, inspection: str) -> Host:
+        """Return a host. `inspection` is the variable with the result of vault_protection_host_info."""
+        result = to_plain(self._variables["hostvars"][name].get(inspection, {"msg": "it is not in the play."}))
+        if "host" not in result:
+            raise ProtectionError(f"Cannot inspect {name}: {result.get('msg')}")
+        return Host(name, self._read_role_variables(name), result["host"])
+
+    def read_site(self, options: Mapping[str, Any], settings: Mapping[str, Any], *, check_mode: bool) -> Site:
+        """Return the input for the options of the step prepare."""
         hosts, sites = {}, options.get("sites")
         outdated = sites["record"]["outdated"] if sites else ()
         for name in {name for group in ("nodes", "agents", "testers") for name in options[group]}:
             if name in outdated:
                 hosts[name] = Host(name, self._read(name, ("vault_api_addr",)), {"server": {}})
-                continue
-            result = to_plain(self._variables["hostvars"][name][options["facts"]])
-            if "host" not in result:
-                raise ProtectionError(f"Cannot inspect {name}: {result.get('msg')}")
-            hosts[name] = Host(name, self._read_role_variables(name), result["host"])
+            else:
+                hosts[name] = self.read_host(name, options["facts"])
         nodes, agent_hosts, testers = (
             [hosts[name] for name in options[key] if name not in outdated] for key in ("nodes", "agents", "testers")
         )
-        path = Path(controller_path(settings.get("vault_kit_directory") or "vault-kit"))
-        second = None
+        kit = self.kit = CurrentKit(self._templar, self._variables, settings.get("vault_kit_directory", ""))
+        settings = {**settings, "vault_kit_directory": str(kit.path)}
+        if kit.is_inside:
+            settings = _prefer_environment(settings, kit.path)
+            settings["vault_kit_password"] = kit.find_password() or settings.get("vault_kit_password")
+        second, kit_hosts = None, read_kit_hosts(kit.path)
         if sites and options["nodes"]:
-            second = SecondSite(sites, {name: hosts[name] for name in options["nodes"]}, read_kit_hosts(path))
+            second = SecondSite(sites, {name: hosts[name] for name in options["nodes"]}, kit_hosts)
             second.check()
             nodes = second.running
-
-        def open_kit(password: str | None, cluster_id: str) -> Mapping[str, Any]:
-            return read_kit(path, None if password is None else VaultCipher(self._templar, password), cluster_id)
-
-        def save_kit(password: str, kit: Mapping[str, Any]) -> None:
-            write_kit(
-                path, build_request(self._variables, kit), VaultCipher(self._templar, password), ROOT, check_mode=False
-            )
-
-        admin, extra, check_mode = _read_admin(settings, nodes), options["extra"], self._task.check_mode
+        admin, extra = _read_admin(settings, nodes), options.get("extra", {})
         if second:
             admin["url"] = second.choose_url(admin["url"])
-        ways = (ask, Display().display, open_kit, save_kit)
-        return Site(settings, admin, *ways, nodes, agent_hosts, testers, extra, check_mode, second)
+        ways = (ask, Display().display, kit.read, kit.write)
+        site = Site(settings, admin, *ways, nodes, agent_hosts, testers, extra, check_mode, second)
+        return replace(site, kit_hosts=list(kit_hosts), is_in_kit=kit.is_inside)
 
-    def read_history(self, directory: str) -> History | None:
-        """See `proof.Node`."""
-        facts = self._call(f"{_PREFIX}vault_protection_host_info", directories=[directory])["host"]
-        history: History | None = facts["directories"].get(directory)
-        return history
 
-    def fetch(self, path: str, dest: Path, *, as_root: bool) -> None:
-        """See `proof.Node`."""
-        if as_root:
-            with new_file(dest) as file:
-                file.write(base64.b64decode(self._call("ansible.builtin.slurp", src=path)["content"]))
-            return
-        try:
-            self._connection.fetch_file(path, str(dest))
-        except AnsibleError as error:
-            raise ProtectionError(f"Cannot copy {path} from the node: {error}") from error
+def add_packages(plans: Mapping[str, HostPlan], site: Site) -> None:
+    """Add to each plan the Python packages that its host lacks."""
+    source = wheels.Source(uses_controller=True, check_mode=site.check_mode, warn=Display().warning)
+    for host in {host.name: host for host in (*site.agents, *site.testers)}.values():
+        plan = plans.get(host.name)
+        if plan and (stores := plan.list_stores()):
+            plan.packages = source.plan(host.variables, host.facts["python"], stores)
 
-    def put(self, source: Path, path: str) -> None:
-        """See `proof.Node`."""
-        owner = self._call("ansible.builtin.stat", path=str(Path(path).parent), follow=True)["stat"]
-        content = base64.b64encode(source.read_bytes()).decode()
-        self._call(f"{_PREFIX}safe_file", path=path, content=content, mode="0600", uid=owner["uid"], gid=owner["gid"])
 
-    def _call(self, module: str, **options: Any) -> dict[str, Any]:
-        try:
-            result: dict[str, Any] = self._execute_module(module, options, task_vars=self._variables)
-        except AnsibleError as error:
-            result = {"failed": True, "msg": str(error)}
-        if result.get("failed"):
-            raise ProtectionError(f"The module {module} failed on {self._task.delegate_to}: {result.get('msg')}")
-        return result
+def _prefer_environment(settings: Mapping[str, Any], kit: Path) -> dict[str, Any]:
+    """Return the settings of a run inside a kit, whose own CA and server name count only if nothing else is set."""
+    current, own_ca = dict(settings), kit / VAULT_CA
+    given = settings.get("vault_recovery_ca_cert")
+    if given and Path(controller_path(given)).resolve() == own_ca.resolve():
+        current["vault_recovery_ca_cert"] = read_variable(os.environ, "CACERT") or given
+    if name := read_variable(os.environ, "TLS_SERVER_NAME"):
+        current["vault_recovery_tls_server_name"] = name
+    return current
 
 
 def _read_admin(settings: Mapping[str, Any], nodes: list[Host]) -> dict[str, Any]:

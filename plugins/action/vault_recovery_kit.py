@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import (
     HOST_VARIABLES,
     Request,
+    correct_host,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
@@ -49,8 +50,8 @@ class VaultCipher:
 
     def __init__(self, templar: Templar, password: str) -> None:
         # Ansible strips a password that it reads from the prompt or from a file.
-        self._templar, self._password = templar, password.encode().strip().decode()
-        if not self._password:
+        self._templar, self.password = templar, password.encode().strip().decode()
+        if not self.password:
             raise ConfigError("Cannot use the recovery kit: its password is empty. Nothing was changed.")
 
     def encrypt(self, text: str) -> str:
@@ -67,7 +68,7 @@ class VaultCipher:
 
     def _apply(self, name: str, data: str) -> str:
         expression = trust_as_template(f"data | ansible.builtin.{name}(secret, vault_id='default')")
-        templar = self._templar.copy_with_new_env(available_variables={"data": data, "secret": self._password})
+        templar = self._templar.copy_with_new_env(available_variables={"data": data, "secret": self.password})
         return str(templar.evaluate_expression(expression))
 
 
@@ -89,10 +90,18 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
 
 
-def build_request(variables: Mapping[str, Any], options: Mapping[str, Any]) -> Request:
-    """Add the inventory to the module's options, which lack the path and the password."""
+def build_request(
+    variables: Mapping[str, Any], options: Mapping[str, Any], *, may_be_outdated: bool = False
+) -> Request:
+    """Add the inventory to the module's options, which lack the path and the password.
+
+    If the inventory `may_be_outdated`, as a kit's own does, the option ``hosts`` corrects it.
+    """
+    hosts = read_hosts(variables, options["hosts"])
+    if may_be_outdated:
+        hosts = {name: correct_host(host, options["hosts"].get(name, {})) for name, host in hosts.items()}
     site_b = list(variables["groups"].get(GROUPS["b"], ()))
-    return Request(**{**options, "hosts": read_hosts(variables, options["hosts"]), "site_b": site_b})
+    return Request(**{**options, "hosts": hosts, "site_b": site_b})
 
 
 def read_hosts(variables: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, dict[str, Any]]:

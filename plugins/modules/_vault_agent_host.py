@@ -10,7 +10,8 @@ DOCUMENTATION = r"""
 module: _vault_agent_host
 short_description: (Internal) Install the snapshot agent and the restore test on a host
 description:
-  - This module is private to M(custodes.security_dr._vault_agent_step), and can change in any release.
+  - This module is private to M(custodes.security_dr._vault_agent_step) and C(protect_vault), and can change in any
+    release.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -26,7 +27,7 @@ options:
     description: Step to run.
     type: str
     required: true
-    choices: [check, install, verify, roll_back]
+    choices: [check, install, verify, roll_back, remove]
   job:
     description: Work of this host. For V(roll_back), the files of an earlier inspection.
     type: dict
@@ -74,7 +75,7 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            "step": {"type": "str", "required": True, "choices": ["check", "install", "verify", "roll_back"]},
+            "step": {"type": "str", "required": True, "choices": ["check", "install", "verify", "roll_back", "remove"]},
             "job": {"type": "dict", "required": True},
         },
         vault=False,
@@ -119,7 +120,7 @@ def main() -> None:
             module.fail_json(
                 msg=str(error), changed=bool(deployment.changes), is_installed=deployment.has_secret_id(job)
             )
-        names = ("changes", "diff", "has_changed_test", "sandbox_obstacle")
+        names = ("changes", "diff", "has_changed_test", "sandbox_obstacle", "snapshot")
         result = {name: getattr(deployment, name) for name in names}
         return {**result, "changed": bool(deployment.changes), "notes": deployment.warnings, "is_installed": True}
 

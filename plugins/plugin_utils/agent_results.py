@@ -21,6 +21,7 @@ class Registered(Enum):
     GRANT = "__vault_snapshot_grant"
     INSTALL = "__vault_snapshot_install"
     VERIFY = "__vault_snapshot_verify"
+    TAKEOVER = "__vault_takeover_prepared"
 
     def read(self, task_vars: Mapping[str, Any], host: str) -> Mapping[str, Any]:
         """Return the result of a host, or {} if the host has not run the step."""

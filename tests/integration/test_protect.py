@@ -11,7 +11,7 @@ import re
 import subprocess
 import time
 import uuid
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import pytest
@@ -27,11 +27,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultAuthError,
     VaultPermissionError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import ADDED_STORES, SPARE_SECRET_ID
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
     access,
     buckets,
     proof,
+    takeover,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_login import AgentLogin
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
@@ -42,6 +44,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.no
     read_members,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.removal import plan_removal
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.postcheck import check_cluster
@@ -87,7 +90,7 @@ class User:
         self.url = f"s3://{self.bucket}/prod?endpoint_url={moto.endpoint}"
         self.host = inspect(cluster.nodes[0])
 
-    def prepare(self, answers=(), token=None, check_mode=False, testers=(), second=None, **settings):
+    def describe(self, answers=(), check_mode=False, testers=(), second=None, **settings):
         answers, self.questions, heartbeats = iter(answers), [], iter(self.heartbeats)
 
         def ask(question, _is_secret):
@@ -96,7 +99,7 @@ class User:
             self.questions.append(question)
             return next(answers, None)
 
-        site = Site(
+        return Site(
             {"vault_store": self.url, **settings},
             {"url": self.root.connection.url},
             ask,
@@ -109,9 +112,41 @@ class User:
             check_mode=check_mode,
             second=second,
         )
+
+    def prepare(self, answers=(), token=None, changes=(), **options):
+        site = replace(self.describe(answers, **options), **dict(changes))
         result = asdict(Preparation(site, connect(self.cluster, token or self.root.token)).run())
-        self.kit = self.kit if check_mode else result["controller"]["kit"]["variables"]
+        self.kit = self.kit if site.check_mode else result["controller"]["kit"]["variables"]
         return result
+
+    def take_over(self, key=()):
+        """Plan without a token, and without the user's variables."""
+        connection = {"url": self.root.connection.url, "ca_cert": str(self.cluster.ca_file), "proxies": {}}
+        site = replace(self.describe(), settings={}, admin=connection, is_in_kit=True)
+        work = takeover.plan_takeover(site, self.kit, dict(key), {})
+        assert self.questions == []
+        self.kit = work.kit["variables"]
+        return work
+
+    def install(self, plan, secret_id="own"):
+        """Simulate the installation of the agent, and return its job."""
+        agent = Agent(self.host.name, plan["snapshot"], self.host.facts, planned_at=plan["planned_at"])
+        job = agent.build_job("role", secret_id, checks_login=False, is_requested=False)
+        facts = {"configs": {"snapshot": job["config"], "restore-test": {}}, "credentials": job["credentials"]}
+        facts["added_stores"] = json.loads(plan["files"][ADDED_STORES])["stores"]
+        self.host = Host(self.host.name, {}, {**self.host.facts, **facts})
+        return job
+
+    def grant(self, name, variables):
+        """Return a new secret ID for this host, as its installation would leave it."""
+        admin = {**variables["vault_snapshot_admin"], "token": self.root.token}
+        login = AgentLogin(Agent(name, variables, self.host.facts).access, admin)
+        secret_id = login.grant(write=True).secret_id
+        login.settle(secret_id, is_installed=True)
+        return secret_id
+
+    def is_valid(self, secret_id):
+        return bool(approle.look_up_secret_id(self.root, "custodes", "snapshot", secret_id))
 
     def write_kit(self, _password, kit):
         self.kit = kit["variables"]
@@ -191,11 +226,18 @@ def test_a_snapshot_is_proven_once_and_a_second_run_asks_only_for_the_password(u
     assert [path.name for path in (tmp_path / "work").iterdir()] == ["node.lock"]
     assert first not in json.dumps([result["controller"]["kit"], result["hosts"], user.said])
 
+    job = user.install(result["hosts"][user.host.name])
     kit, again = user.kit, user.prepare(["kit"], vault_store=None)
     assert len(user.questions) == 1
     assert (again["changed"], again["needs_snapshot"], user.kit) == (False, False, kit)
-    assert again["hosts"][user.host.name]["snapshot"] == result["hosts"][user.host.name]["snapshot"]
+    assert user.install(again["hosts"][user.host.name]) == job
     assert proof.prove(again["proof"], LocalNode, {}).is_proven
+
+    # A kit of an earlier release gets its spare login without a new proof.
+    user.kit = {name: value for name, value in kit.items() if name != "vault_protect_spare_auth"}
+    upgraded = user.prepare(["kit"])
+    assert (upgraded["needs_snapshot"], len(user.questions)) == (True, 1)
+    assert proof.prove(upgraded["proof"], LocalNode, {}).is_proven
 
     repeated = user.prepare(["kit", first, second], vault_protect_prove_again="true")
     assert (repeated["needs_snapshot"], repeated["proof"]["key_shares"]) == (True, [first, second])
@@ -563,15 +605,99 @@ def test_an_agent_keeps_one_secret_id_after_a_failed_run_and_a_reinstallation(us
         login = AgentLogin(Agent(host, variables, user.host.facts).access, admin)
         return login, login.grant(write=True).secret_id
 
-    def is_valid(secret_id):
-        return bool(approle.look_up_secret_id(user.root, "custodes", "snapshot", secret_id))
-
     (login, failed), (_other_login, other) = grant("a"), grant("b")
     login.settle(failed, is_installed=False)
-    assert not is_valid(failed)
+    assert not user.is_valid(failed)
     (_killed_login, abandoned), (login, held) = grant("a"), grant("a")
     login.settle(held, is_installed=True)
-    assert [is_valid(one) for one in (abandoned, held, other)] == [False, True, True]
+    assert [user.is_valid(one) for one in (abandoned, held, other)] == [False, True, True]
+
+
+def test_each_takeover_gives_a_blank_host_the_same_agent_and_the_spare_login_survives(user):
+    blank, heartbeat = user.host, "https://heartbeat.example.com/secret"
+    own = {"vault_snapshot_on_calendar": "hourly", "vault_snapshot_heartbeat": {"url": heartbeat}}
+    user.host = replace(blank, variables={**own, "vault_snapshot_max_key_loss_percent": 20})
+    first = user.protect(vault_rpo="4h", vault_store=f"{user.url}&storage_class=STANDARD_IA")
+    original, kit = user.install(first["hosts"][blank.name]), user.kit
+    for name in ("second", "third"):
+        user.host = replace(blank, name=name)
+        work = user.take_over()
+        assert (work.problem, list(work.kit["hosts"]), user.kit) == ("", [name], kit)
+        job = user.install(asdict(work.hosts[name]))
+        assert {key for key, value in job["config"].items() if value != original["config"][key]} == {
+            "vault",
+            "heartbeat",
+        }
+        assert job["units"]["custodes-snapshot.timer"] == original["units"]["custodes-snapshot.timer"]
+        assert job["credentials"][job["config"]["heartbeat"]["url_credential"]] == heartbeat
+        assert read_peers(user.log_in({**job["config"]["vault"], "secret_id": job["credentials"][SPARE_SECRET_ID]}))
+
+        plan = user.protect(vault_store=None, changes={"is_in_kit": True})["hosts"][name]
+        job = user.install(plan, user.grant(name, plan["snapshot"]))
+        assert (SPARE_SECRET_ID in job["credentials"], user.kit) == (False, kit)
+        assert user.install(asdict(user.take_over().hosts[name])) == job
+
+
+def test_a_takeover_names_what_the_kit_lacks_and_never_stores_the_writing_key(user):
+    user.protect(vault_kit_store_credentials={**user.credentials, "secret_key": "only-reads"})
+    kit = user.kit
+    assert takeover.list_gaps(kit) == [takeover.Gap.WRITING_KEY]
+    refused = user.take_over()
+    assert (refused.hosts, refused.problem, user.kit) == ({}, takeover.Gap.WRITING_KEY.value, kit)
+    agent = user.take_over(user.credentials).hosts[user.host.name].snapshot
+    assert user.credentials["secret_key"] in agent["vault_snapshot_credentials"].values()
+    assert user.credentials["secret_key"] not in json.dumps(user.kit)
+
+    del user.kit["vault_protect_spare_auth"]
+    user.kit["vault_secrets_node"] = {"seal_options": {"kms_key_id": "lost"}}
+    earlier = user.take_over(user.credentials)
+    assert (earlier.hosts, earlier.problem) == ({}, takeover.Gap.SPARE_LOGIN.value)
+    assert (earlier.kit["seal"], "vault_secrets_node" in user.kit) == ("shamir", False)
+
+
+def test_only_the_secret_id_of_a_removed_node_is_destroyed(user):
+    plan = user.protect()["hosts"][user.host.name]
+    removed, renamed = (user.grant(name, plan["snapshot"]) for name in ("removed", "earlier-name"))
+    separate = user.grant("backup-host", {**plan["snapshot"], "vault_snapshot_only_on_leader": False})
+    user.install(plan, renamed)
+
+    smallest = create_token(user, access.format_rules({**access.ADMINISTRATOR, "custodes/*": "create read update"}))
+    notes = user.protect(token=smallest, changes={"kit_hosts": ["removed"]})["controller"]["notes"]
+    assert any("removed" in note for note in notes)
+    assert user.protect(check_mode=True)["changed"]
+    assert user.is_valid(removed)
+
+    (note,) = (note for note in user.protect()["controller"]["notes"] if "secret_id_accessor=" in note)
+    assert "backup-host" in note
+    assert [user.is_valid(one) for one in (removed, renamed, separate)] == [False, True, True]
+
+
+def test_a_new_key_is_asked_once_for_all_agents(user):
+    user.install(user.protect()["hosts"][user.host.name])
+    changes = {"agents": [user.host, replace(user.host, name="other")]}
+    user.protect(answers=user.credentials.values(), changes=changes, vault_store=None, vault_store_credentials="ask")
+    assert sum("access_key" in question for question in user.questions) == 1
+
+
+def test_a_removal_needs_the_name_of_the_cluster_and_leaves_other_objects(user):
+    before, result = user.list_objects(), user.protect()
+    name = result["controller"]["kit"]["cluster_name"]
+    for answers in ([], ["yes"]):
+        with pytest.raises(ProtectionError, match=name):
+            plan_removal(user.describe(answers), user.root)
+    for path in plan_removal(user.describe([name]), user.root).objects:
+        user.root.request("DELETE", path)
+    assert user.list_objects() == before
+    assert plan_removal(user.describe(), user.root).objects == {}
+
+    user.protect()
+    user.root.request("POST", "custodes/data/mine", json={"data": {"a": "b"}})
+    user.root.request("POST", "auth/custodes/role/mine", json={"token_policies": "mine"})
+    user.root.request("POST", "sys/policies/acl/custodes-recovery", json={"policy": "# Mine"})
+    assert set(plan_removal(user.describe(check_mode=True), user.root).objects) == {
+        *(f"auth/custodes/role/{role}" for role in access.ROLES),
+        *(f"sys/policies/acl/custodes-{role}" for role in ("snapshot", "restore-test")),
+    }
 
 
 @pytest.mark.extra
@@ -693,6 +819,10 @@ def test_with_auto_unseal_the_planned_restore_test_passes(lab, tmp_path):
         "vault_restore_test"
         in proof.prove(user.protect(vault_protect_test_on_nodes=False)["proof"], LocalNode, {}).text
     )
+    assert user.take_over().hosts[user.host.name].restore_test is None
+    on_node = user.protect()["hosts"][user.host.name]["restore_test"]
+    on_node["vault_restore_test_server"]["logins_since"] = None
+    assert user.take_over().hosts[user.host.name].restore_test == on_node
     tester = Host("tester", {}, {**user.host.facts, "has_program": True})
     result = user.protect(testers=[tester], answers=options["seal_credentials"].values())
     user.back_up(result, tmp_path)

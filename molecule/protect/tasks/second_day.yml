@@ -48,4 +48,5 @@
     headers:
       X-Vault-Token: "{{ lab_estate.token }}"
   register: issued
-  failed_when: issued.json.data['keys'] | length != groups['vault'] | length
+  # The kit has the spare one.
+  failed_when: issued.json.data['keys'] | length != groups['vault'] | length + 1

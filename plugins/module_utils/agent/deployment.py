@@ -21,6 +21,7 @@ from ..offline.sandbox import find_obstacle
 from ..vault.sites import write_site
 from . import zipapp
 from .desired_state import CONFIG_DIRECTORY, DesiredState, File, Host
+from .removal import remove_agent
 from .service import CommandRunner, Outcome, Service
 from .snapshot_service import SnapshotService
 
@@ -39,6 +40,7 @@ class Deployment:
     Attributes:
         has_changed_test: whether the restore test is new or different.
         sandbox_obstacle: why the host has not got the restore test, or "".
+        snapshot: the name of the snapshot that this host has stored, or "".
     """
 
     run: CommandRunner
@@ -49,6 +51,7 @@ class Deployment:
     warnings: list[str] = field(default_factory=list)
     has_changed_test: bool = False
     sandbox_obstacle: str = ""
+    snapshot: str = ""
 
     def check(self, job: Job) -> None:
         """Raise ServiceError if the host cannot run the snapshot agent. This changes nothing."""
@@ -69,6 +72,7 @@ class Deployment:
             snapshot = SnapshotService(job["snapshot"], self.run, self.root, check_mode=self.check_mode)
             snapshot.build_agent = build_agent
             self._add(snapshot.deploy(has_changed=bool(self.changes)))
+            self.snapshot = snapshot.stored
         if test := job.get("restore_test"):
             files = (test["config"], test["credentials"], test["units"])
             desired = DesiredState("restore-test", AGENT, environment.INTERPRETER, *files)
@@ -92,6 +96,10 @@ class Deployment:
             self._run_program(["systemctl", "disable", "--now", *names])
         if self.changes:
             self._run_program(["systemctl", "daemon-reload"])
+
+    def remove(self, job: Mapping[str, str]) -> None:
+        """Remove the agent with the job's ``name``, which the caller has found. Raises ServiceError and FileError."""
+        self.changes += ["agent removed"] if self.check_mode else remove_agent(job["name"], self.run, self.root)
 
     def _run_program(self, command: Sequence[str]) -> tuple[int, str]:
         status, out, error = self.run(command, {})

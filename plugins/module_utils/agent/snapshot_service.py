@@ -12,7 +12,9 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from ..base.errors import ServiceError
+from ..backup.state import STATE
+from ..base.errors import FileError, ServiceError
+from ..base.files import read_json
 from ..base.journal import read_last_run
 from ..base.service_paths import Permissions, ensure_directory
 from ..node.agent_environment import INTERPRETER
@@ -30,7 +32,7 @@ _SHARED_STATE = "/var/lib/custodes"
 
 
 class SnapshotService(Service):
-    """The snapshot agent on this host."""
+    """The snapshot agent on this host. `stored` names the snapshot that `deploy` has stored, if any."""
 
     earlier_units: Mapping[str, str] = {"vault-snapshot": "custodes-snapshot"}
 
@@ -38,6 +40,7 @@ class SnapshotService(Service):
         files = (job["config"], job["credentials"], job["units"], job["directory"])
         super().__init__(DesiredState("snapshot", AGENT, INTERPRETER, *files), run, root, check_mode=check_mode)
         self._job = job
+        self.stored = ""
         self._check_option = "--check-login" if job["checks_login"] else "--check-config"
 
     def check(self) -> None:
@@ -58,8 +61,18 @@ class SnapshotService(Service):
         has_failed = self._read_unit_properties()[backup].get("Result") != "success"
         runs = bool(outcome.changes) or has_changed or has_failed or job["is_requested"]
         if runs:
+            previous = self._read_last_snapshot()
             self._start(backup)
+            newest = self._read_last_snapshot()
+            self.stored = "" if newest == previous else newest
         return outcome._replace(ran=runs)
+
+    def _read_last_snapshot(self) -> str:
+        """Return the name of the last snapshot that the agent has verified in a store, or ""."""
+        with suppress(FileNotFoundError, FileError, KeyError, TypeError):
+            state = read_json(self.host.path(self.desired.config["state_directory"]) / STATE)
+            return str(state["last_good"]["name"])
+        return ""
 
     def _start(self, service: str) -> None:
         if self._read_unit_properties()[service].get("ActiveState") == "activating":

@@ -55,6 +55,9 @@ ENTRY_POINTS = (
     EntryPoint("review_lost_window", "After a recovery, list what it has lost", "", "lost-window.md"),
     EntryPoint("prove_vault", "Prove this kit and the key shares, without touching the cluster"),
     EntryPoint("list_vault_snapshots", "List the snapshots, which also tests the password and the store"),
+    EntryPoint("assess_vault", "Check the backups, and see which disasters the cluster survives"),
+    EntryPoint("protect_vault", "Update the backups and this kit, with an administrator's token"),
+    EntryPoint("install_vault_certificates", "Install new certificates on the nodes", "", "vault-certificates.md"),
 )
 SITE_ENTRY_POINTS = (
     EntryPoint("fail_over_vault", "Site A is lost, or you plan to leave it", "", "vault-site-lost.md"),
@@ -172,6 +175,8 @@ class Content:
                 continue
             if find_inline_secrets(str(value)) or "sshpass" in str(value):
                 self.warnings.append(f"The kit omits {name} of {host}, because it has a secret. Set it with -e.")
+            elif name == "vault_product":
+                yield name, str(value).lower()
             elif name.endswith("private_key_file"):
                 yield KEY_FILE, _shorten(str(value))
             elif name == "ansible_python_interpreter" and value == sys.executable:
@@ -208,11 +213,11 @@ class Content:
         """Return a text of VARIABLES that needs no other file, as in format 1."""
         return _format_file("", self.variables)
 
-    def format_secrets(self) -> str:
+    def format_secrets(self, password: str) -> str:
         """Return the text of VARIABLES before its encryption."""
-        secrets = kit_secrets.split(self.variables)[1]
+        secrets = {**kit_secrets.split(self.variables)[1], **kit_secrets.keep_password(password)}
         lines = [f"  {name}: {format_yaml(value)}\n" for name, value in secrets.items()]
-        return "".join([f"---\n{kit_secrets.SECRETS}:{'' if lines else ' {}'}\n", *lines])
+        return "".join([f"---\n{kit_secrets.SECRETS}:\n", *lines])
 
     def list_plain_files(self) -> dict[str, str]:
         """Return the text of each unencrypted file but the page and the certificates."""
@@ -261,6 +266,16 @@ class Content:
             ),
             "vault_lost_window_sources": [{"name": "nodes", "type": "audit_file", "url": refer_to("audit-logs")}],
         }
+
+
+def correct_host(known: Mapping[str, Any], reported: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the variables of a host with the values that its server reports. The user's own commands stay."""
+    corrected = {**known, **reported}
+    for verb in ("stop", "start"):
+        name, generated = f"vault_recovery_{verb}_command", f"systemctl {verb} {known.get('vault_recovery_service')}"
+        if known.get(name, generated) != generated:
+            corrected[name] = known[name]
+    return corrected
 
 
 def _format_file(comment: str, variables: Mapping[str, Any]) -> str:

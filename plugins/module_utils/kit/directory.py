@@ -36,6 +36,8 @@ EDITED = "edited"
 class Cipher(Protocol):
     """Ansible Vault with the kit's password. Only a plugin can reach it."""
 
+    password: str
+
     def encrypt(self, text: str) -> str:
         """Return the content of an encrypted file."""
 
@@ -102,7 +104,7 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
     content, existing = Content(request), open_kit(path, cipher, request.cluster_id)
     recorded = existing.marker["files"] if existing else {}
     with _explaining(f"Cannot write the recovery kit {path}", "Fix that, and run this again."):
-        text = content.format_secrets()
+        text = content.format_secrets(cipher.password)
         # Each encryption has a new salt.
         encrypted = _read(path / VARIABLES) if existing and existing.text == text else None
         texts = {**request.files, **content.list_plain_files(), "README.md": format_page(content)}

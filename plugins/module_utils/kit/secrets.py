@@ -23,9 +23,24 @@ _PUBLIC = {
     *("age_recipients", "retention", "profile", "auth_method", "mount_point", "namespace", "seal_options"),
     *(f"vault_recovery_{name}" for name in ("canaries", "dynamic_canaries", "rpo", "nodes", "namespace")),
     *(f"vault_recovery_{name}" for name in ("tls_server_name", "resolve", "kubernetes")),
+    "vault_protect_agent",
 }
 """The variables and the options that are not secret, with all that they contain. Any other value may be a secret."""
 _REFERENCE = re.compile(rf"{{{{ {SECRETS}\['([\w.]+)'\] }}}}")
+_OWN_KEY = "__kit"
+
+
+def keep_password(password: str) -> dict[str, str]:
+    """Return the entry of SECRETS with which a run inside the kit updates it. Ansible shows no plugin its password.
+
+    As plain text, Ansible would mask the password wherever it occurs in a message, and so reveal a simple one.
+    """
+    return {_OWN_KEY: password.encode().hex()}
+
+
+def recall_password(secrets: Mapping[str, Any]) -> str:
+    """Return the password with which the kit was last written, or ""."""
+    return bytes.fromhex(secrets.get(_OWN_KEY, "")).decode()
 
 
 def split(variables: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:

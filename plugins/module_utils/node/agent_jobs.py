@@ -10,6 +10,10 @@ from typing import Any, TypedDict
 from ..vault.sites import SiteRecord
 
 SECRET_ID = "vault-secret-id"  # noqa: S105 - the name of a credential
+SPARE_SECRET_ID = "vault-spare-secret-id"  # noqa: S105 - the name of a credential
+"""The kit's secret ID after a takeover. Under the other name, the run that replaces it would also destroy it."""
+ADDED_STORES = "/etc/custodes/protect_vault.json"
+"""Lists the destinations that came from vault_store. Only those are removed when vault_store changes."""
 
 
 class SnapshotJob(TypedDict):

@@ -34,8 +34,12 @@ from ..vault.own_objects import get_role_path as role_path
 from ..vault.survey import Survey
 
 Login = dict[str, str]
+Logins = Mapping[str, Login]
 Rules = dict[str, str]
 """Capabilities, separated by spaces, by path."""
+
+SPARE, SPARE_HOLDER = "spare", "recovery-kit"
+"""The kit's login for the agents of new hosts. It is not a role, but a secret ID of SNAPSHOT with this holder."""
 
 _CANARY_PATH, _CANARY_DATA = CANARY.replace("/", "/data/", 1), {"value": "ok"}
 _UPGRADE_SECONDS = 30
@@ -52,12 +56,12 @@ ADMINISTRATOR: Rules = {
     **{f"{role_path(role)}/secret-id{end}": "update" for role in ROLES for end in ("", "/lookup")},
 }
 _WRITE_CANARY: Rules = {_CANARY_PATH: "create read update"}
-_SETUP = "setup"
+SETUP = "setup"
 """A login that exists only while it writes the canary, for an administrator who may not do that."""
 _MANAGE_SETUP: Rules = {
-    **dict.fromkeys((f"sys/policies/acl/{get_policy_name(_SETUP)}", role_path(_SETUP)), "create update delete"),
-    f"{role_path(_SETUP)}/role-id": "read",
-    f"{role_path(_SETUP)}/secret-id": "update",
+    **dict.fromkeys((f"sys/policies/acl/{get_policy_name(SETUP)}", role_path(SETUP)), "create update delete"),
+    f"{role_path(SETUP)}/role-id": "read",
+    f"{role_path(SETUP)}/secret-id": "update",
 }
 _ASSESS: Rules = {
     **dict.fromkeys(("sys/storage/raft/snapshot", "sys/storage/raft/autopilot/state"), "read"),
@@ -105,10 +109,13 @@ WRITE_CANARY = Change(f"Write the canary {CANARY}", _CANARY_PATH, {"data": _CANA
 
 def check_permissions(client: VaultClient) -> None:
     """Raise ProtectionError with the policy that the token lacks, or VaultError."""
-    missing = dict(find_missing_permissions(client, ADMINISTRATOR))
-    if find_missing_permissions(client, _WRITE_CANARY) and find_missing_permissions(client, _MANAGE_SETUP):
-        missing.update(_WRITE_CANARY)
-    if missing:
+    needs_canary = find_missing_permissions(client, _MANAGE_SETUP)
+    require_permissions(client, {**ADMINISTRATOR, **_WRITE_CANARY} if needs_canary else ADMINISTRATOR)
+
+
+def require_permissions(client: VaultClient, needed: Rules) -> None:
+    """Raise ProtectionError with those of these rules that the token lacks, or VaultError."""
+    if missing := find_missing_permissions(client, needed):
         rules = " ".join(format_rules(missing).splitlines())
         raise ProtectionError(f"The token lacks permissions. Use an administrator's token, or grant these: {rules}")
 
@@ -158,7 +165,7 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
 def _list_namespaces(client: VaultClient) -> set[str]:
     """Not every server has namespaces, and not every administrator may list them."""
     with suppress(VaultApiError):
-        return _list(client, "sys/namespaces") or set()
+        return list_if_allowed(client, "sys/namespaces") or set()
     return set()
 
 
@@ -189,7 +196,7 @@ def _for_mounts(kinds: Mapping[str, str], rules: Mapping[str, Rules]) -> Rules:
     }
 
 
-def _list(client: VaultClient, path: str) -> Optional[set[str]]:
+def list_if_allowed(client: VaultClient, path: str) -> Optional[set[str]]:
     """Return the keys, or None if the token cannot list them."""
     try:
         return set(list_keys(client, path))
@@ -213,7 +220,7 @@ def _plan_mount(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iter
     elif _get_kind(mount) != "kv2":
         yield name
     elif mount.get("description") != MARK:
-        has_only_canary = _list(client, f"{KV_MOUNT}/metadata") in (set(), {"canary"})
+        has_only_canary = list_if_allowed(client, f"{KV_MOUNT}/metadata") in (set(), {"canary"})
         is_same = has_only_canary and read_canary(client) in (None, _CANARY_DATA)
         yield Change(f"Adopt {name}", f"{path}/tune", {"description": MARK}) if is_same else name
 
@@ -245,7 +252,7 @@ def _plan_roles(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iter
         yield name
         return
     elif not is_marked:
-        roles = _list(client, f"auth/{AUTH_MOUNT}/role")
+        roles = list_if_allowed(client, f"auth/{AUTH_MOUNT}/role")
         is_same = roles is not None and roles <= set(ROLES)
         yield Change(f"Adopt {name}", f"{path}/tune", {"description": MARK}) if is_same else name
     for role in ROLES:
@@ -272,15 +279,15 @@ def apply(client: VaultClient, change: Change) -> None:
 
 @contextmanager
 def _log_in_for_setup(client: VaultClient) -> Iterator[VaultClient]:
-    policy_name = get_policy_name(_SETUP)
+    policy_name = get_policy_name(SETUP)
     policy = format_rules({**_WRITE_CANARY, "auth/token/revoke-self": "update"})
     try:
         client.request("POST", f"sys/policies/acl/{policy_name}", json={"policy": f"# {MARK}\n{policy}"})
-        client.request("POST", role_path(_SETUP), json=approle.snapshot_role(policy_name, [], 0))
-        with auth.session(client.connection, issue_login(client, _SETUP, is_for_one_use=True)) as writer:
+        client.request("POST", role_path(SETUP), json=approle.snapshot_role(policy_name, [], 0))
+        with auth.session(client.connection, issue_login(client, SETUP, is_for_one_use=True)) as writer:
             yield writer
     finally:
-        for path in (role_path(_SETUP), f"sys/policies/acl/{policy_name}"):
+        for path in (role_path(SETUP), f"sys/policies/acl/{policy_name}"):
             client.request("DELETE", path)
 
 
@@ -298,21 +305,30 @@ def _send(client: VaultClient, change: Change) -> None:
             return
 
 
-def read_login_time(client: VaultClient, role: str, login: Optional[Login]) -> Optional[int]:
-    """Return the Unix time at which Vault issued this login, or None if Vault does not accept it."""
+def get_role(name: str) -> str:
+    """Return the role of a login of the kit."""
+    return SNAPSHOT if name == SPARE else name
+
+
+def read_login_time(client: VaultClient, name: str, login: Optional[Login]) -> Optional[int]:
+    """Return the Unix time at which Vault issued this login, or None if it is invalid or past half of its lifetime."""
+    role = get_role(name)
     if not login or login.get("role_id") != approle.role_id(client, AUTH_MOUNT, role):
         return None
     metadata = approle.look_up_secret_id(client, AUTH_MOUNT, role, login["secret_id"])
-    return parse_time(metadata.get("creation_time")) if metadata else None
+    if not metadata or approle.is_half_expired(metadata, time.time()):
+        return None
+    return parse_time(metadata.get("creation_time"))
 
 
-def issue_login(client: VaultClient, role: str, *, is_for_one_use: bool = False) -> Login:
+def issue_login(client: VaultClient, name: str, *, is_for_one_use: bool = False) -> Login:
     """Return the options of a new login. The other secret IDs of the role stay valid, because a kit may have them."""
+    role, holder = get_role(name), SPARE_HOLDER if name == SPARE else ""
     role_id = approle.role_id(client, AUTH_MOUNT, role) or ""
     issued = (
         approle.read_data(client, f"{role_path(role)}/secret-id", _ONE_USE, "secret_id") if is_for_one_use else None
     )
-    secret_id = issued["secret_id"] if issued else approle.new_secret_id(client, AUTH_MOUNT, role)
+    secret_id = issued["secret_id"] if issued else approle.new_secret_id(client, AUTH_MOUNT, role, holder=holder)
     return {"auth_method": "approle", "mount_point": AUTH_MOUNT, "role_id": role_id, "secret_id": secret_id}
 
 

@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 from ..backup.objective import Deployed, Plan, derive_plan
 from ..base.durations import WHOLE_SECONDS, format_duration, parse_duration
 from ..base.errors import ConfigError
-from ..node.agent_jobs import SECRET_ID, SnapshotJob
+from ..node.agent_jobs import SECRET_ID, SPARE_SECRET_ID, SnapshotJob
 from ..node.agent_units import SnapshotUnits
 from ..stores.options import parse_stores
 from ..vault.snapshot_access import Access
@@ -132,6 +132,11 @@ class AgentSettings:
     def lacks_login(self) -> bool:
         """Whether the agent uses an AppRole that the user has not named."""
         return self.vault.get("auth_method", "approle") == "approle" and "role_id" not in self.vault
+
+    @property
+    def has_own_login(self) -> bool:
+        """Whether the login is the user's, and not from this collection."""
+        return not self.lacks_login and SPARE_SECRET_ID not in self.credentials
 
     def _find_problem(self) -> str:
         url = str(self.vault.get("url") or "")
@@ -270,6 +275,7 @@ class Agent:
             new_secret_id=settings.lacks_login,
             current_secret_id=self._facts["credentials"].get(SECRET_ID),
             holder=f"{self._host}{settings.suffix} {settings.vault['url']}",
+            is_on_node=settings.only_on_leader,
         )
 
     def get_admin(self, active_urls: Sequence[str]) -> Options:

@@ -13,13 +13,13 @@ from typing import Any
 
 from ..base.errors import ProtectionError
 from ..kit.content import read_certificates
-from ..node.agent_jobs import SECRET_ID
+from ..node.agent_jobs import ADDED_STORES, SECRET_ID, SPARE_SECRET_ID
 from ..stores.credentials import CREDENTIALS
 from ..stores.options import parse_stores
 from ..vault.own_objects import AUTH_MOUNT, CANARY, RECOVERY, SNAPSHOT, get_policy_name, get_role_path
 from . import agent_settings, restore_test_settings, storage
 from .access import Login
-from .host import ADDED_STORES, list_credentials
+from .host import list_credentials
 from .nodes import Host
 from .storage import Options
 
@@ -34,7 +34,7 @@ VARIABLES = (
 )
 """The variables of a host that protect_vault reads."""
 _INHERITED = (*KEPT, "destinations", "metrics_file")
-_HEARTBEAT = "heartbeat-url"
+HEARTBEAT_URL = "heartbeat-url"
 
 
 def _get_own(host: Host, role: str) -> Options:
@@ -143,28 +143,43 @@ def keep_protection(host: Host) -> Options:
 def plan_agent(
     host: Host,
     connection: Options,
-    admin: Options,
+    admin: Options | None,
     stores: Sequence[Options],
     *,
     is_node: bool,
     heartbeat_url: str = "",
+    spare: Login | None = None,
 ) -> Options:
     """Return ``variables`` of the role vault_snapshot, and the ``files`` that they refer to.
 
     Args:
         connection: the options with which the controller reaches this host's node.
-        admin: the options with which the controller logs in.
+        admin: the options with which the controller logs in. With None, an agent keeps its login, or gets `spare`.
         heartbeat_url: the user's answer, or "".
     """
     own, secrets = _get_own(host, agent_settings.PREFIX), _get_credentials(host)
     files: dict[str, str] = {}
     values: Options = {"only_on_leader": is_node, **_list_kept(host)}
     if heartbeat_url:
-        values["heartbeat"], secrets[_HEARTBEAT] = {"url_credential": _HEARTBEAT}, heartbeat_url
-    vault, access = _plan_login(host, connection, admin, files)
+        values["heartbeat"], secrets[HEARTBEAT_URL] = {"url_credential": HEARTBEAT_URL}, heartbeat_url
+    if admin is None:
+        vault, access = _reuse_login(host, convert_connection(connection, files), spare or {}, secrets)
+    else:
+        vault, access = _plan_login(host, connection, admin, files)
     destinations = _plan_destinations(host, stores, files, secrets)
     values.update({**access, **own, "vault": vault, "destinations": destinations, "verify": True})
     return {"variables": _add_credentials(values, own, secrets), "files": files}
+
+
+def _reuse_login(host: Host, connection: Options, spare: Login, secrets: dict[str, str]) -> tuple[Options, Options]:
+    """Return the result of `_plan_login` for a run that can create no login. Add the spare one to `secrets`."""
+    installed = host.facts["configs"]["snapshot"].get("vault") or {}
+    if installed:
+        login = {name: value for name, value in installed.items() if name not in ("ca_cert", "tls_server_name")}
+        return {**login, **connection}, {}
+    login = {**spare, "secret_id_credential": SPARE_SECRET_ID}
+    secrets[SPARE_SECRET_ID] = login.pop("secret_id")
+    return {**login, **connection}, {"recovery_role": get_role_path(RECOVERY)}
 
 
 def _plan_login(host: Host, connection: Options, admin: Options, files: dict[str, str]) -> tuple[Options, Options]:

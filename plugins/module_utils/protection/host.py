@@ -21,7 +21,7 @@ from ..base.files import read_json, read_secret
 from ..base.text_files import select_certificates
 from ..node.agent_environment import Python, describe_python
 from ..node.agent_files import SavedFile, save_files
-from ..node.agent_jobs import SECRET_ID
+from ..node.agent_jobs import ADDED_STORES, SECRET_ID
 from ..node.own_addresses import list_own_addresses
 from ..node.server_config import read_configuration
 from ..node.server_process import find_data_directory, find_server_unit
@@ -34,9 +34,6 @@ from ..vault.products import parse_version, read_variable
 from ..vault.sites import RECORD_FILE, STAGE_DIRECTORY
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
-
-ADDED_STORES = "/etc/custodes/protect_vault.json"
-"""Lists the destinations that came from vault_store. Only those are removed when vault_store changes."""
 
 _SHARED_FILE_SYSTEMS = ("nfs", "cifs", "smb", "ceph", "fuse", "9p", "virtiofs", "lustre", "gfs", "ocfs")
 

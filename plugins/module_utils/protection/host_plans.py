@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
 from dataclasses import replace
 from typing import cast
 
@@ -82,11 +81,15 @@ class HostPlanner:
     Args:
         admin: the options with which the controller reaches the leader and logs in.
         logins, logins_since: the logins of the kit by role, and the time of the newest one.
+        may_grant: False if `admin` has only the connection, so that no agent can get a new login.
     """
 
-    def __init__(self, plan: Plan, admin: Options, logins: Mapping[str, access.Login], logins_since: int) -> None:
+    def __init__(
+        self, plan: Plan, admin: Options, logins: access.Logins, logins_since: int, *, may_grant: bool = True
+    ) -> None:
         self._plan, self._site = plan, plan.site
-        self._admin, self._logins, self._logins_since = admin, logins, logins_since
+        self._admin = admin if may_grant else None
+        self._logins, self._logins_since = logins, logins_since
         self._tls = {name: admin[name] for name in ("ca_cert", "tls_server_name") if admin.get(name)}
         self._servers, self._now = list_servers(plan), time.time()
 
@@ -122,6 +125,7 @@ class HostPlanner:
             answers.stores,
             is_node=is_node,
             heartbeat_url=answers.heartbeat_url,
+            spare=self._logins.get(access.SPARE),
         )
         variables = {"vault_rpo": site.rpo, "vault_api_addr": url, **planned["variables"]}
         is_stopped = is_node and host.name not in self._plan.cluster.nodes
@@ -136,6 +140,8 @@ class HostPlanner:
     def _plan_restore_test(self, host: Host, files: dict[str, str], agent: Options) -> Options:
         """Return the variables of the restore test, or {} if it stays as it is. Add the files that they refer to."""
         plan, placement = self._plan, self._plan.placement
+        if not (self._site.adds_services or host.facts["configs"]["restore-test"]):
+            return {}
         if host.name not in placement.hosts:
             is_stopped = host.name in self._servers and host.name not in plan.cluster.nodes
             is_ours = "server" in host.facts["configs"]["restore-test"]

@@ -44,11 +44,14 @@ def find_nodes(
     notes: list[str],
     peers: Sequence[Mapping[str, Any]],
     members: Sequence[Mapping[str, Any]],
+    *,
+    may_be_outdated: bool = False,
 ) -> dict[str, NodeHealth]:
     """Return the state of each host's node at an address that works, by the name of the host.
 
     Args:
         peers, members: the results of `read_peers` and `read_members`. Each is empty if no login may read it.
+        may_be_outdated: if vault_api_addr does not work, also try the other addresses of that host.
 
     Raises:
         ProtectionError: a host has no such address, is sealed, or belongs to another cluster.
@@ -64,7 +67,8 @@ def find_nodes(
         if not peers and len(hosts) == 1:
             candidates.append(client.connection.url)
         explicit = [host.configured_address] if host.variables.get("vault_api_addr") else []
-        nodes[host.name] = _choose(client, host, explicit or list(dict.fromkeys(candidates)), cluster_id)
+        urls = [*explicit, *candidates] if may_be_outdated else explicit or candidates
+        nodes[host.name] = _choose(client, host, list(dict.fromkeys(urls)), cluster_id)
     if len({node.url for node in nodes.values()}) < len(nodes):
         listed = ", ".join(f"{name} has {node.url}" for name, node in nodes.items())
         raise ProtectionError(f"Several hosts have the same address: {listed}. Set vault_api_addr for each host.")

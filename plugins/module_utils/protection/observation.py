@@ -33,7 +33,12 @@ from .nodes import find_nodes, read_members
 from .site import Site
 from .storage import Options
 
-LOGINS = {RECOVERY: "vault_recovery_auth", RESTORE_TEST: "vault_protect_test_auth", SNAPSHOT: "vault_protect_pod_auth"}
+LOGINS = {
+    RECOVERY: "vault_recovery_auth",
+    RESTORE_TEST: "vault_protect_test_auth",
+    SNAPSHOT: "vault_protect_pod_auth",
+    access.SPARE: "vault_protect_spare_auth",
+}
 """The variable of the kit that keeps each login. The secret IDs of hosts stay on the hosts."""
 _Fact = TypeVar("_Fact")
 
@@ -115,10 +120,11 @@ class Protection:
     Attributes:
         logins: the logins of the kit that Vault accepts, by role.
         missing_roles: the roles for which the kit needs a new login.
-        logins_since: Unix time at which Vault issued the newest of `logins`.
+        logins_since: Unix time at which Vault issued the newest of `logins`, without the spare one.
         history: that of the first store, or None if the controller cannot read it.
         escrow: how the best escrow snapshot fits today's keys, or None if there is no usable one.
         lacks_canary: the recovery's login finds no canary.
+        spare_since: Unix time at which Vault issued the spare login. It needs a snapshot, but no new proof.
     """
 
     logins: Mapping[str, access.Login]
@@ -127,20 +133,22 @@ class Protection:
     history: History | None
     escrow: Fit | None
     lacks_canary: bool
+    spare_since: int = 0
 
     @property
     def standing(self) -> Standing:
         """The evidence for a snapshot that has today's logins."""
-        return Standing() if self.missing_roles else judge_newest(self.history or EMPTY, self.logins_since)
+        lacks_login = any(name != access.SPARE for name in self.missing_roles)
+        return Standing() if lacks_login else judge_newest(self.history or EMPTY, self.logins_since)
 
     @property
     def lacks_snapshot(self) -> bool:
         """Whether the newest snapshot is known to be older than the logins."""
-        return self.history is not None and self.history["newest_at"] < self.logins_since
+        return self.history is not None and self.history["newest_at"] < max(self.logins_since, self.spare_since)
 
 
-def check_site(site: Site, client: VaultClient) -> None:
-    """Raise CustodesError if the hosts, the cluster or the token cannot do what protect_vault needs."""
+def check_hosts(site: Site) -> None:
+    """Raise ProtectionError if a host cannot run the agent."""
     hosts = {host.name: host.facts for host in (*site.agents, *site.testers)}
     problems = [f"{name}: {', '.join(facts['problems'])}" for name, facts in hosts.items() if facts["problems"]]
     if problems:
@@ -148,8 +156,18 @@ def check_site(site: Site, client: VaultClient) -> None:
     for name, facts in hosts.items():
         if facts["unreadable"]:
             raise ProtectionError(f"Cannot inspect {name}: {facts['unreadable'][0]}")
+
+
+def check_namespace(client: VaultClient) -> None:
+    """Raise ProtectionError unless the client uses the root namespace."""
     if client.connection.namespace:
         raise ProtectionError("A snapshot covers all namespaces. Unset VAULT_NAMESPACE, and use a root-level token.")
+
+
+def check_site(site: Site, client: VaultClient) -> None:
+    """Raise CustodesError if the hosts, the cluster or the token cannot do what protect_vault needs."""
+    check_hosts(site)
+    check_namespace(client)
     read_rpo(site.rpo, "vault_rpo")
     health = read_health(client, use_token=False)
     if not health.serving:
@@ -163,7 +181,9 @@ def observe_cluster(site: Site, reader: Reader) -> Cluster:
     client, notes = reader.admin, list[str]()
     health = read_health(client, use_token=False)
     peers = reader.read(read_peers) or []
-    nodes = find_nodes(client, site.nodes, notes, peers, _read_members(reader)) if site.nodes else {}
+    nodes = {}
+    if site.nodes:
+        nodes = find_nodes(client, site.nodes, notes, peers, _read_members(reader), may_be_outdated=site.is_in_kit)
     # A standby of OpenBao may answer a read with data from before the last write.
     active = [node.url for node in nodes.values() if node.http_status == 200]
     if active:
@@ -196,10 +216,14 @@ def observe_protection(
     site: Site, reader: Reader, cluster: Cluster, kit: Mapping[str, Any], stores: Sequence[Options]
 ) -> Protection:
     """Return the facts of the kit's logins and of the stores. Raises CustodesError."""
-    needs_pod_login = site.is_in_pods and "vault_snapshot_vault" not in site.settings
-    roles = [role for role in LOGINS if needs_pod_login or role != SNAPSHOT]
+    roles = [RECOVERY, RESTORE_TEST]
+    if not site.is_in_pods:
+        roles.append(access.SPARE)
+    elif "vault_snapshot_vault" not in site.settings:
+        roles.append(SNAPSHOT)
     times = {role: access.read_login_time(reader.admin, role, kit.get(LOGINS[role])) for role in roles}
     logins = {role: kit[LOGINS[role]] for role in roles if times[role] is not None}
+    spare_since = times.pop(access.SPARE, None) or 0
     escrow_stores = [*map(locate_escrow, stores), *list_escrow_stores(site, kit)]
     history = _read_history(site, cluster, stores[0], has_kit=bool(kit))
     return Protection(
@@ -209,6 +233,7 @@ def observe_protection(
         history=history,
         escrow=None if cluster.is_shamir else _find_escrow(reader, cluster, escrow_stores, history or EMPTY),
         lacks_canary=RECOVERY in logins and not site.check_mode and _lacks_canary(reader.admin, logins[RECOVERY]),
+        spare_since=spare_since,
     )
 
 

@@ -61,6 +61,7 @@ class Plan:
     Attributes:
         changes: the objects to create or to update in Vault.
         controller_obstacle: why the controller cannot prove a snapshot with a Shamir seal, or "".
+        notes: secret IDs that the user must judge.
     """
 
     site: Site
@@ -70,6 +71,7 @@ class Plan:
     changes: Sequence[access.Change]
     placement: Placement
     controller_obstacle: str = ""
+    notes: Sequence[str] = ()
 
     @property
     def proves_again(self) -> bool:
@@ -144,6 +146,11 @@ class Plan:
         return bool(self.answers.heartbeat_url or has_heartbeat or kept)
 
     @property
+    def pod_heartbeat(self) -> str:
+        """The heartbeat URL of a CronJob, or ""."""
+        return self.answers.heartbeat_url or self.answers.kit.get(POD_HEARTBEAT, "")
+
+    @property
     def source(self) -> Host | None:
         """The host that takes the next snapshot."""
         return find_source(self.site, self.cluster)
@@ -195,6 +202,7 @@ class Plan:
 
     def iter_notes(self) -> Iterator[str]:
         """Yield what the user must know after the run."""
+        yield from self.notes
         yield from self.cluster.notes
         yield from self.placement.notes
         for store in self.answers.stores:

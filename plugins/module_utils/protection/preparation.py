@@ -10,16 +10,19 @@ import shutil
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
+from typing import Any
 
 from ..backup.schedule import read_rpo
 from ..base.errors import ProtectionError, VaultError
-from ..kit.content import Content, Request
 from ..vault import approle
 from ..vault.client import VaultClient
-from ..vault.own_objects import AUTH_MOUNT, CANARY, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
+from ..vault.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from ..vault.products import OPENBAO
-from . import access, agents, cronjob, proof, storage
-from .host_plans import HostPlanner, ask_test_node, describe_seal, list_servers
+from . import access, agents, cronjob, proof, saved_agent, storage
+from .access import Logins
+from .former_hosts import plan_cleanup
+from .host_plans import HostPlanner, ask_test_node
+from .kit_options import PREVIOUS, describe_kit
 from .observation import (
     LOGINS,
     Cluster,
@@ -31,16 +34,13 @@ from .observation import (
     observe_protection,
 )
 from .placement import choose_placement
-from .plan import POD_HEARTBEAT, Answers, Plan, ShareUse, find_source
+from .plan import Answers, Plan, ShareUse, find_source
 from .questions import Interview
 from .site import Site
 from .storage import Options
-from .store_choice import KIT_KEY, StoreChoice
+from .store_choice import StoreChoice
 from .work import ControllerPlan, CronJob, Work
 
-Logins = Mapping[str, access.Login]
-
-_PREVIOUS = "vault_protect_previous_auth"
 _PLACEHOLDER = {"auth_method": "approle", "role_id": "new", "secret_id": "new"}
 _SHARE_QUESTIONS = {
     ShareUse.PROOF: "Unseal key shares, to prove the snapshot",
@@ -78,17 +78,21 @@ class Preparation:
         cluster = observe_cluster(site, reader)
         recovery_role = site.settings.get("vault_snapshot_recovery_role", get_role_path(RECOVERY))
         changes = access.plan_objects(reader.admin, recovery_role, follows=site.second.follows if site.second else None)
-        answers = self._ask_required(cluster)
+        password, kit = self.interview.open_kit(str(cluster.health.cluster_id))
+        if site.is_in_kit:
+            site = self._site = saved_agent.recall(site, kit)
+        answers = self._ask_required(cluster, password, kit)
         protection = observe_protection(site, reader, cluster, answers.kit, answers.stores)
         if protection.lacks_canary and access.WRITE_CANARY not in changes:
             changes.append(access.WRITE_CANARY)
         placement = choose_placement(site, cluster, answers.stores[0], self._tester_problems)
         obstacle = self._find_controller_obstacle(cluster, protection, answers.stores[0]) if cluster.is_shamir else ""
-        return Plan(site, cluster, protection, answers, changes, placement, obstacle)
+        cleanup = plan_cleanup(reader.admin, site, cluster)
+        changes += cleanup.changes
+        return Plan(site, cluster, protection, answers, changes, placement, obstacle, cleanup.notes)
 
-    def _ask_required(self, cluster: Cluster) -> Answers:
+    def _ask_required(self, cluster: Cluster, password: str, kit: Mapping[str, Any]) -> Answers:
         site, interview = self._site, self.interview
-        password, kit = interview.open_kit(str(cluster.health.cluster_id))
         choice = StoreChoice(site, interview, kit)
         stores, image, test_nodes = choice.find(), "", {}
         if site.is_in_pods:
@@ -147,7 +151,9 @@ class Preparation:
             placement = choose_placement(site, cluster, plan.answers.stores[0], self._tester_problems)
             plan = replace(plan, cluster=cluster, placement=placement)
         logins = self._issue_logins(plan)
-        times = [access.read_login_time(reader.admin, role, login) or 0 for role, login in logins.items()]
+        times = [
+            access.read_login_time(reader.admin, role, logins[role]) or 0 for role in logins.keys() - {access.SPARE}
+        ]
         return self._describe(plan, logins, max(times))
 
     def _issue_logins(self, plan: Plan) -> Logins:
@@ -163,16 +169,16 @@ class Preparation:
         except BaseException:
             for role, login in issued.items():
                 with suppress(VaultError):
-                    approle.destroy_secret_id(admin, AUTH_MOUNT, role, login["secret_id"])
+                    approle.destroy_secret_id(admin, AUTH_MOUNT, access.get_role(role), login["secret_id"])
             raise
         self.done += [f"Issue a secret ID for the login {role}" for role in issued]
         return logins
 
     def _save_logins(self, plan: Plan, logins: Logins) -> None:
-        kit = self._describe_kit(plan, logins)
+        kit = describe_kit(plan, logins, self._reader.admin.connection, {})
         if plan.answers.kit:
             # Until the agents have changed, the snapshots are where the existing kit says.
-            new = {name: value for name, value in kit["variables"].items() if name in (*LOGINS.values(), _PREVIOUS)}
+            new = {name: value for name, value in kit["variables"].items() if name in (*LOGINS.values(), PREVIOUS)}
             kit["variables"] = {**plan.answers.kit, **new}
         self._site.write_kit(plan.answers.password, kit)
 
@@ -190,7 +196,7 @@ class Preparation:
         job = self._describe_cronjob(plan, logins) if site.is_in_pods else None
         hosts = HostPlanner(plan, self._admin, logins, logins_since).describe()
         controller = ControllerPlan(
-            kit=self._describe_kit(plan, logins),
+            kit=describe_kit(plan, logins, self._reader.admin.connection, hosts),
             kit_directory=site.kit_directory,
             kit_password=answers.password,
             connection=self._admin,
@@ -213,7 +219,7 @@ class Preparation:
     def _describe_cronjob(self, plan: Plan, logins: Logins) -> CronJob:
         site, answers = self._site, plan.answers
         settings = {**site.settings, "vault_snapshot_kubernetes_image": answers.image}
-        connection, heartbeat_url = self._reader.admin.connection, _get_pod_heartbeat(plan)
+        connection, heartbeat_url = self._reader.admin.connection, plan.pod_heartbeat
         job = cronjob.plan_cronjob(settings, connection, answers.stores, logins.get(SNAPSHOT, {}), heartbeat_url)
         job.variables.update(vault_rpo=site.rpo, vault_product=plan.cluster.health.product or "vault")
         agents.check_extra_variables(job.variables, site.extra)
@@ -235,55 +241,3 @@ class Preparation:
             "missing": plan.missing_for_proof,
             "again": plan.proves_again,
         }
-
-    def _describe_kit(self, plan: Plan, logins: Logins) -> Options:
-        """Return the options of vault_recovery_kit, without the path and the password. Raises CustodesError."""
-        site, health = self._site, plan.cluster.health
-        product = {"vault_product": health.product} if health.product else {}
-        variables = {**self._list_kit_stores(plan), **self._list_kit_access(plan, logins)}
-        kit: Options = {
-            "cluster_id": str(health.cluster_id),
-            "cluster_name": str(health.cluster_name),
-            "variables": {name: value for name, value in variables.items() if value},
-            "hosts": {name: {**server, **product} for name, server in list_servers(plan).items()},
-            "seal": plan.cluster.seal_type,
-            "url": site.admin["url"] if site.is_in_pods else "",
-            "audit_logs": list(plan.cluster.audit_logs),
-        }
-        Content(Request(**kit))
-        return kit
-
-    def _list_kit_stores(self, plan: Plan) -> Options:
-        site, answers = self._site, plan.answers
-        stores = [storage.merge(answers.stores[0], answers.kit_key), *answers.stores[1:]]
-        variables = {
-            "vault_recovery_store": list(map(storage.for_recovery, stores)),
-            "vault_escrow_stores": list_escrow_stores(site, answers.kit),
-            "vault_recovery_rpo": site.rpo,
-            KIT_KEY: answers.kit_key,
-        }
-        if site.is_in_pods:
-            # No host remembers the retention, the object lock and the heartbeat of a CronJob.
-            variables["vault_protect_store"] = [{**store, "age_identity": None} for store in stores]
-            variables[POD_HEARTBEAT] = _get_pod_heartbeat(plan)
-        return variables
-
-    def _list_kit_access(self, plan: Plan, logins: Logins) -> Options:
-        site, kit, connection = self._site, plan.answers.kit, self._reader.admin.connection
-        names = ("ca_cert", "tls_server_name", "resolve", "kubernetes")
-        previous = list(kit.get(_PREVIOUS, ()))
-        if RECOVERY in plan.protection.missing_roles and kit.get(LOGINS[RECOVERY]):
-            previous.append(kit[LOGINS[RECOVERY]])
-        failover_command = site.settings.get("vault_failover_command", kit.get("vault_failover_command"))
-        return {
-            **{f"vault_recovery_{name}": getattr(connection, name) for name in names},
-            **{LOGINS[role]: login for role, login in logins.items()},
-            _PREVIOUS: previous,
-            "vault_recovery_canaries": [CANARY],
-            "vault_secrets_node": describe_seal(plan.cluster, plan.cluster.server.get("seal_ca", "")),
-            "vault_failover_command": failover_command if site.second else None,
-        }
-
-
-def _get_pod_heartbeat(plan: Plan) -> str:
-    return plan.answers.heartbeat_url or plan.answers.kit.get(POD_HEARTBEAT, "")

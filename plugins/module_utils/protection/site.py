@@ -15,10 +15,12 @@ from .second_site import SecondSite
 from .storage import Options
 
 DEFAULT_RPO = "30m"
+KIT_KEY = "vault_kit_store_credentials"
+"""The variable for the kit's own key. The kit keeps it, so that it stays and is never given to an agent."""
 SETTINGS = (
     *("vault_store", "vault_store_credentials", "vault_rpo", "vault_failover_command"),
     *("vault_kit_directory", "vault_kit_password", "vault_kit_store_credentials"),
-    *("vault_protect_key_shares", "vault_protect_prove_again", "vault_protect_test_on_nodes"),
+    *("vault_protect_key_shares", "vault_protect_prove_again", "vault_protect_test_on_nodes", "vault_protect_confirm"),
     *(f"vault_snapshot_{name}" for name in ("on_calendar", "vault", "destinations", "recovery_role", "heartbeat")),
     *(f"vault_snapshot_kubernetes_{name}" for name in cronjob.VARIABLES),
 )
@@ -38,6 +40,9 @@ class Site:
         nodes: the hosts with a running server, of both sites.
         agents, testers: the hosts that take the snapshots, and those of the group vault_restore_test.
         extra: variables of the CronJob from -e, which nothing can override.
+        kit_hosts: the names of the hosts in the existing kit.
+        is_in_kit: the run has the variables of the kit instead of the user's, and they may be outdated.
+        adds_services: False if a node without a restore test gets none.
     """
 
     settings: Mapping[str, Any]
@@ -52,6 +57,20 @@ class Site:
     extra: Mapping[str, Any] = field(default_factory=dict)
     check_mode: bool = False
     second: SecondSite | None = None
+    kit_hosts: Sequence[str] = ()
+    is_in_kit: bool = False
+    adds_services: bool = True
+
+    @property
+    def host_names(self) -> list[str]:
+        """The hosts that may have an agent, also those that were not inspected."""
+        inspected = [host.name for host in (*self.nodes, *self.agents)]
+        return [*inspected, *(self.second.hosts if self.second else ())]
+
+    @property
+    def has_installed_agent(self) -> bool:
+        """Whether a host remembers the settings of the last run."""
+        return any(host.facts["configs"]["snapshot"] for host in self.agents)
 
     @property
     def rpo(self) -> Any:
@@ -60,7 +79,7 @@ class Site:
 
     @property
     def kit_directory(self) -> str:
-        """The directory of the kit as the user has given it."""
+        """The directory of the kit."""
         return self.settings.get("vault_kit_directory") or "vault-kit"
 
     @property

@@ -17,11 +17,10 @@ from ..stores.options import REQUIRED, parse_stores
 from . import agents, buckets, storage
 from .observation import Cluster
 from .questions import Interview
-from .site import Site
+from .saved_agent import SavedAgent
+from .site import KIT_KEY, Site
 from .storage import Options
 
-KIT_KEY = "vault_kit_store_credentials"
-"""The variable for the kit's own key. The kit keeps it, so that it stays and is never given to an agent."""
 _CREDENTIALS = "vault_store_credentials"
 
 
@@ -40,12 +39,13 @@ class StoreChoice:
                 open_store(given)
             known = self._list_known(given)
             store = reduce(storage.merge, [*known, given])
+            if storage.find_same(store, stores):
+                continue
             has_own_credentials = has_credentials(given)
             if store["type"] != "filesystem" and not (is_given and has_own_credentials):
                 store = self._add_credentials(store, is_known=bool(known) or has_own_credentials)
             self._interview.secrets += [store.get(name) for name in CREDENTIALS]
-            if not storage.find_same(store, stores):
-                stores.append(store)
+            stores.append(store)
         return sorted(stores, key=lambda store: store["type"] == "filesystem")
 
     def _find_wanted(self) -> Any:
@@ -64,6 +64,8 @@ class StoreChoice:
     def _list_in_kit(self) -> list[Options]:
         kit = self._kit
         stores = parse_stores(kit.get("vault_protect_store") or kit.get("vault_recovery_store"), "the store of the kit")
+        if self._site.is_in_kit and not self._site.has_installed_agent:
+            stores = list(map(SavedAgent.from_kit(kit).complete, stores))
         return [drop_credentials(stores[0]), *stores[1:]] if kit.get(KIT_KEY) else stores
 
     def _list_known(self, given: Options) -> list[Options]:
@@ -130,6 +132,11 @@ class StoreChoice:
             if storage.find_same(store, [destination])
         ]
 
+    def recall_kit_key(self, store: Options) -> Options:
+        """Return the kit's own key if it belongs to this store, or {}."""
+        is_first = storage.find_same(store, self._list_in_kit()[:1])
+        return dict(self._kit.get(KIT_KEY) or {}) if is_first else {}
+
     def find_kit_key(self, stores: Sequence[Options]) -> Options:
         """Return the credentials with which the kit reads the first store, or {} for the agent's. Test them."""
         store, given = stores[0], self._site.settings.get(KIT_KEY)
@@ -138,8 +145,8 @@ class StoreChoice:
         if given == "ask":
             names, subject = QUESTIONS[store["type"]], f"with which the kit reads {storage.get_label(store)}"
             given = self._interview.ask_for(names, subject, "the kit may have the agent's key", KIT_KEY)
-        if given is None and storage.find_same(store, self._list_in_kit()[:1]):
-            given = self._kit.get(KIT_KEY)
+        if given is None:
+            given = self.recall_kit_key(store)
         if not given:
             return {}
         _check_credentials(given, store, f"{KIT_KEY} must be the word ask, or a dictionary")

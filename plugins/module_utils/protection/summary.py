@@ -18,6 +18,14 @@ class Summary(NamedTuple):
     failures: list[str]
 
 
+class TakeoverSummary(NamedTuple):
+    """The name of the new snapshot, and why an agent or the kit is not up to date. Each may be ""."""
+
+    snapshot: str
+    problem: str
+    notes: list[str]
+
+
 def summarize(controller: Mapping[str, Any], installed: Results, verified: Results) -> Summary:
     """Return the verdicts.
 
@@ -29,10 +37,29 @@ def summarize(controller: Mapping[str, Any], installed: Results, verified: Resul
     escrows = [result["escrow"] for result in verified.values() if "escrow" in result]
     verdicts = [*(proofs or [controller]), *escrows]
     lines = [verdict["text"] for verdict in verdicts]
+    lines += _describe_obstacles(installed)
+    return Summary(lines, [verdict["text"] for verdict in verdicts if verdict["has_failed"]])
+
+
+def summarize_takeover(prepared: Mapping[str, Any], installed: Results) -> TakeoverSummary:
+    """Return the outcome, from the result of the controller's task and those of the hosts."""
+    problems = [prepared.get("msg") if prepared.get("failed") else prepared.get("problem")]
+    failed = [host for host, result in installed.items() if "snapshot" not in result]
+    problems += [f"Cannot set up the agent on {host}: {installed[host].get('msg')}" for host in failed]
+    snapshot = max((result.get("snapshot", "") for result in installed.values()), default="")
+    if installed and not (snapshot or failed):
+        problems.append("The agents are installed, but none has stored a snapshot.")
+    # The recovery has changed much, even if the step with this message has not.
+    problem = " ".join(filter(None, problems)).replace(" Nothing was changed.", "")
+    return TakeoverSummary(snapshot, problem, [*prepared.get("notes", ()), *_describe_obstacles(installed)])
+
+
+def _describe_obstacles(installed: Results) -> list[str]:
     hosts: dict[str, list[str]] = {}
     for host, result in installed.items():
         if obstacle := result.get("sandbox_obstacle"):
             hosts.setdefault(obstacle, []).append(host)
-    for obstacle, names in hosts.items():
-        lines.append(f"Neither a restore test nor an escrow snapshot is possible on {', '.join(names)}: {obstacle}.")
-    return Summary(lines, [verdict["text"] for verdict in verdicts if verdict["has_failed"]])
+    return [
+        f"Neither a restore test nor an escrow snapshot is possible on {', '.join(names)}: {obstacle}."
+        for obstacle, names in hosts.items()
+    ]

@@ -126,6 +126,7 @@ class ControllerPlan:
         connection: the options with which the controller reaches the leader and logs in.
         rpo: the objective in seconds.
         notes: lines for the user.
+        kit_before: the fingerprint of the kit before this run, or {} if it is new.
     """
 
     kit: Options
@@ -136,6 +137,7 @@ class ControllerPlan:
     escrow_stores: list[Options]
     rpo: float | None
     notes: list[str]
+    kit_before: dict[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, repr=False)

@@ -245,6 +245,8 @@ def new_secret_id(
     networks: Sequence[str] = (),
     replaces: Optional[Mapping[str, Any]] = None,
     holder: str = "",
+    *,
+    is_on_node: bool = False,
 ) -> str:
     """Return a new secret ID of the role. Raises VaultError.
 
@@ -253,9 +255,11 @@ def new_secret_id(
         replaces: result of `look_up_secret_id` for the previous secret ID. Vault stores its accessor with the new
             secret ID, so that `destroy_replaced` finds it even after an interrupted run.
         holder: names the agent that gets it, for `destroy_abandoned`.
+        is_on_node: that agent runs on a node, so it needs no login once the node has left the cluster.
     """
     body: dict[str, Any] = {"cidr_list": list(networks)} if networks else {}
     labels = {"replaces": (replaces or {}).get("secret_id_accessor"), "holder": holder}
+    labels["on_node"] = "true" if is_on_node else ""
     if metadata := {label: value for label, value in labels.items() if value}:
         body["metadata"] = json.dumps(metadata)
     return str(_call(client, "POST", f"auth/{mount}/role/{name}/secret-id", body or None, "secret_id")["secret_id"])
@@ -287,16 +291,28 @@ def destroy_abandoned(client: VaultClient, mount: str, name: str, metadata: Mapp
 
     Return whether there were any. Raises VaultError.
     """
-    holder = (metadata.get("metadata") or {}).get("holder")
-    path, found = f"auth/{mount}/role/{name}/secret-id", False
-    accessors = set(list_keys(client, path)) - {metadata["secret_id_accessor"]} if holder else ()
-    for accessor in accessors:
-        body = {"secret_id_accessor": accessor}
-        other = read_data(client, f"{path}-accessor/lookup", body) or {}
-        if (other.get("metadata") or {}).get("holder") == holder:
-            client.request("POST", f"{path}-accessor/destroy", json=body)
-            found = True
-    return found
+    holder = get_holder(metadata)
+    issued = list_secret_ids(client, mount, name) if holder else {}
+    issued.pop(metadata.get("secret_id_accessor", ""), None)
+    abandoned = [accessor for accessor, other in issued.items() if get_holder(other) == holder]
+    path = f"auth/{mount}/role/{name}/secret-id-accessor/destroy"
+    for accessor in abandoned:
+        client.request("POST", path, json={"secret_id_accessor": accessor})
+    return bool(abandoned)
+
+
+def list_secret_ids(client: VaultClient, mount: str, name: str) -> dict[str, dict[str, Any]]:
+    """Return the metadata of each secret ID of the role, by its accessor. Raises VaultError."""
+    path, issued = f"auth/{mount}/role/{name}/secret-id", {}
+    for accessor in list_keys(client, path):
+        if metadata := read_data(client, f"{path}-accessor/lookup", {"secret_id_accessor": accessor}):
+            issued[accessor] = metadata
+    return issued
+
+
+def get_holder(metadata: Mapping[str, Any]) -> str:
+    """Return the `holder` of `new_secret_id`, or ""."""
+    return str((metadata.get("metadata") or {}).get("holder") or "")
 
 
 def needs_replacement(
@@ -314,4 +330,10 @@ def needs_replacement(
         return True
     if not _is_same_value(metadata.get("cidr_list"), list(networks)):
         return True
+    return is_half_expired(metadata, now)
+
+
+def is_half_expired(metadata: Mapping[str, Any], now: float) -> bool:
+    """Return whether a secret ID is past half of its lifetime at this Unix time."""
+    ttl: int = metadata.get("secret_id_ttl") or 0
     return ttl > 0 and parse_time(metadata.get("expiration_time")) - now < ttl / 2

@@ -19,7 +19,7 @@ from .client import VaultClient
 
 @dataclass(frozen=True)
 class Access:
-    """The options of the module vault_snapshot_access. For `holder`, see `approle.new_secret_id`."""
+    """The options of the module vault_snapshot_access. For the last two, see `approle.new_secret_id`."""
 
     policy: str
     recovery_role: str | None
@@ -31,6 +31,7 @@ class Access:
     new_secret_id: bool
     current_secret_id: str | None = field(repr=False)
     holder: str = ""
+    is_on_node: bool = False
 
 
 class Grant(NamedTuple):
@@ -61,7 +62,9 @@ def grant(client: VaultClient, access: Access, *, write: bool) -> Grant:
     creates = access.new_secret_id and approle.needs_replacement(metadata, ttl, time.time(), networks)
     secret_id = None
     if creates and write:
-        secret_id = approle.new_secret_id(client, mount, role, networks, metadata, access.holder)
+        secret_id = approle.new_secret_id(
+            client, mount, role, networks, metadata, access.holder, is_on_node=access.is_on_node
+        )
         metadata = approle.look_up_secret_id(client, mount, role, secret_id) if ttl else None
     expiry = parse_time((metadata or {}).get("expiration_time"))
     return Grant(changed or creates, role_id, secret_id, format_time(expiry) if expiry else None)

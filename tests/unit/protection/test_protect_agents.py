@@ -9,8 +9,8 @@ import json
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import ADDED_STORES
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, storage
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import ADDED_STORES
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from lab.pki import Authority
 

@@ -11,6 +11,7 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action._vault_agent_step import ActionModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize_takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, HostProof, Packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 
@@ -53,3 +54,17 @@ def test_the_provers_run_the_test_and_only_one_gets_the_key_shares(proof, instal
     jobs = {host: run_step("verify", plan, host, **installed).get("job", {}) for host in "ab"}
     assert [host for host, job in jobs.items() if job.get("proves")] == provers
     assert [host for host, job in jobs.items() if "sesame" in json.dumps(job)] == [escrow_host]
+
+
+@pytest.mark.parametrize(
+    ("prepared", "installed", "snapshot", "has_problem"),
+    [
+        ({}, {"a": {"snapshot": ""}, "b": {"snapshot": "new"}}, "new", False),
+        ({}, {"a": {"snapshot": ""}}, "", True),
+        ({}, {"a": {"unreachable": True, "msg": "No route"}, "b": {"snapshot": "new"}}, "new", True),
+        ({"failed": True, "msg": "Unexpected"}, {}, "", True),
+    ],
+)
+def test_a_takeover_needs_every_agent_and_a_snapshot(prepared, installed, snapshot, has_problem):
+    summary = summarize_takeover(prepared, installed)
+    assert (summary.snapshot, bool(summary.problem)) == (snapshot, has_problem)

@@ -1,0 +1,59 @@
+---
+# Updates the kit to the nodes, installs their agents, and stores a snapshot. It needs no token, and asks nothing.
+# Include it in a linear play on localhost and the nodes. In check mode, it does nothing.
+#
+# Input: __vault_takeover, with the same value on all hosts.
+#   nodes  For each host, the `url` of its API, and optionally its systemd unit as `service`.
+#   ca_cert, tls_server_name, resolve  Options with which the controller reaches the nodes now. Default: vault_recovery_ca_cert and so on.
+#   kit_password  Needed only if the kit does not know its password.
+#   store_credentials, kit_store_credentials  Other keys of the first store: that of the agents, and one that only reads.
+#   files  Text of further unencrypted files of the kit, by their name.
+#   only_follows  For a new CA: install no agent, and change nothing unless the nodes have agents and are those of the kit.
+#
+# Result: __vault_takeover_result of localhost, with `snapshot`, `problem` and `notes`. No task fails the play.
+- name: Take over the backups # noqa: ignore-errors
+  ignore_errors: true
+  ignore_unreachable: true
+  vars:
+    __vault_takeover_plans: "{{ hostvars['localhost'].__vault_takeover_prepared.hosts | default({}) }}"
+    __vault_protect_host_plan: "{{ __vault_takeover_plans[inventory_hostname] }}"
+  block:
+    - name: Read the settings of the server and of an installed agent
+      custodes.security_dr.vault_protection_host_info:
+        name: "{{ vault_snapshot_name | default(vault_protect_agent.variables.vault_snapshot_name) | default('') }}"
+        python: "{{ vault_snapshot_python | default(omit) }}"
+        service: "{{ __vault_takeover.nodes[inventory_hostname].service | default(omit, true) }}"
+        port: "{{ __vault_takeover.nodes[inventory_hostname].url | urlsplit('port') | default(omit, true) }}"
+      become: true
+      register: __vault_snapshot_inspection
+      no_log: true
+      when: inventory_hostname in __vault_takeover.nodes and not ansible_check_mode
+
+    - name: Update the recovery kit, and plan the agents
+      custodes.security_dr._vault_takeover:
+        step: prepare
+      register: __vault_takeover_prepared
+      no_log: true
+      when: inventory_hostname == 'localhost'
+
+    - name: Install the Python packages with pip
+      ansible.builtin.include_role:
+        name: custodes.security_dr.vault_snapshot
+        tasks_from: python.yml
+        apply: {become: true, ignore_errors: true, ignore_unreachable: true}
+      vars:
+        __vault_snapshot_optional_is_needed: "{{ __vault_protect_host_plan.packages.needs_optional }}"
+      when: inventory_hostname in __vault_takeover_plans and __vault_protect_host_plan.packages.uses_pip
+
+    - name: Install the agent, and take a snapshot
+      custodes.security_dr._vault_agent_step:
+        step: install
+      become: true
+      register: __vault_snapshot_install
+      when: inventory_hostname in __vault_takeover_plans
+
+- name: Find out whether the backups run
+  custodes.security_dr._vault_takeover:
+    step: report
+  register: __vault_takeover_result
+  when: inventory_hostname == 'localhost'

@@ -1,0 +1,55 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run a step of vault_protect_state=absent. The decisions are in module_utils/protection/removal.py."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import asdict
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.module_utils.basic import missing_required_lib
+from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.action.vault_protection import SiteReader
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.removal import plan_removal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets, to_plain
+
+SPEC: dict[str, dict[str, Any]] = {"options": {"type": "dict", "required": True}, "plan": {"type": "dict"}}
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        args = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1])
+        if HVAC_IMPORT_ERROR is not None:
+            return {"failed": True, "msg": missing_required_lib("hvac")}
+        reader, settings = SiteReader(self._templar, task_vars or {}), {}
+        try:
+            settings = reader.read_settings(args["options"]["nodes"])
+            site = reader.read_site(args["options"], settings, check_mode=self._task.check_mode)
+            with auth.session(Connection.from_options(site.admin), site.admin) as client:
+                if args["plan"]:
+                    return self._delete(client, args["plan"])
+                return {"changed": False, "plan": asdict(plan_removal(site, client))}
+        except (CustodesError, AnsibleError, ValueError) as error:
+            message = hide(str(error), settings, list_login_secrets(settings.get("vault_protect_vault", {})))
+            state = "The agents are removed. Run this again." if args["plan"] else "Nothing was changed."
+            return {"failed": True, "msg": f"Cannot remove the protection. {message.removesuffix(f' {state}')} {state}"}
+
+    def _delete(self, client: VaultClient, plan: Mapping[str, Any]) -> dict[str, Any]:
+        for path in () if self._task.check_mode else plan["objects"]:
+            client.request("DELETE", path)
+        Display().display("\n".join(plan["notes"]))
+        return {"changed": bool(plan["objects"])}

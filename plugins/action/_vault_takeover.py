@@ -1,0 +1,103 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run a step of a takeover on the controller. The decisions are in module_utils/protection/takeover.py."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import asdict, replace
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.action.vault_protection import SiteReader, add_packages
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize_takeover
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, to_plain
+
+SPEC: dict[str, dict[str, Any]] = {"step": {"type": "str", "required": True, "choices": ["prepare", "report"]}}
+_SECRETS = ("kit_password", "store_credentials", "kit_store_credentials")
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    _variables: dict[str, Any]
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        args, self._variables = self.validate_argument_spec(argument_spec=SPEC)[1], task_vars or {}
+        if args["step"] == "report":
+            return self._report()
+        request = to_plain(self._templar.template(self._variables["__vault_takeover"]))
+        try:
+            return {} if self._task.check_mode else self._prepare(request)
+        except (CustodesError, AnsibleError, ValueError) as error:
+            return {"problem": hide(str(error), request, [request.get(name) for name in _SECRETS])}
+
+    def _prepare(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        kit = CurrentKit(self._templar, self._variables)
+        site = self._read_site(request, kit)
+        if request.get("only_follows"):
+            site = takeover.select_installed(site)
+            if not site.agents:
+                # The nodes may be a copy, even with the addresses of the original.
+                return {"notes": ["These nodes have no agent, so no recovery kit was changed."]}
+            known = [host.get("vault_api_addr") for host in read_kit_hosts(kit.path).values()]
+            if not all(host.configured_address in known for host in site.nodes):
+                raise ProtectionError(f"{kit.path} is not a recovery kit with these nodes.")
+        if not kit.read(None)["exists"]:
+            raise ProtectionError(takeover.Gap.KIT.value)
+        if not (password := kit.find_password(request.get("kit_password") or "")):
+            raise ProtectionError(takeover.Gap.PASSWORD.value)
+        keys = request.get("store_credentials") or {}, request.get("kit_store_credentials") or {}
+        work = takeover.plan_takeover(site, kit.read(password)["variables"], *keys)
+        updated = _update(kit, password, {**work.kit, "files": request.get("files") or {}})
+        add_packages(work.hosts, site)
+        return {
+            "changed": updated["changed"],
+            "hosts": {name: asdict(plan) for name, plan in work.hosts.items()},
+            "notes": [*work.notes, *updated["notes"]],
+            "problem": f"{work.problem} {updated['problem']}".strip(),
+        }
+
+    def _read_site(self, request: Mapping[str, Any], kit: CurrentKit) -> Site:
+        reader, hosts = SiteReader(self._templar, self._variables), []
+        for name, node in request["nodes"].items():
+            host = reader.read_host(name, Registered.INSPECTION.value)
+            hosts.append(replace(host, variables={**host.variables, "vault_api_addr": node["url"]}))
+        settings = reader.read_settings(list(request["nodes"]))
+        connection = {"url": hosts[0].configured_address}
+        for name in ("ca_cert", "tls_server_name", "resolve"):
+            if value := request.get(name, settings.get(f"vault_recovery_{name}")):
+                connection[name] = value
+        connection = controller_connection(connection, environment=False)
+        return Site(settings, connection, ask, Display().display, kit.read, kit.write, hosts, hosts, is_in_kit=True)
+
+    def _report(self) -> dict[str, Any]:
+        prepared = to_plain(Registered.TAKEOVER.read(self._variables, "localhost"))
+        hosts = prepared.get("hosts", ())
+        installed = {host: to_plain(Registered.INSTALL.read(self._variables, host)) for host in hosts}
+        return {"changed": False, **summarize_takeover(prepared, installed)._asdict()}
+
+
+def _update(kit: CurrentKit, password: str, options: Mapping[str, Any]) -> dict[str, Any]:
+    """A kit that cannot be written must not prevent the backups."""
+    try:
+        written = kit.write(password, options)
+        advice = kit.advise_on_copies(password, kit.fingerprint)
+    except CustodesError as error:
+        return {"changed": False, "notes": [], "problem": str(error)}
+    return {"changed": written["changed"], "notes": [*written["notes"], *advice], "problem": ""}

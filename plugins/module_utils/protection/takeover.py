@@ -1,0 +1,135 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Plan the agents and the kit of a recovered cluster, from the kit alone. This asks nothing and changes nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import replace
+from enum import Enum
+from typing import Any, NamedTuple
+
+from ..base.errors import ProtectionError, VaultAuthError
+from ..base.secret_values import clean_secrets
+from ..stores.credentials import has_credentials
+from ..vault import auth
+from ..vault.connection import Connection
+from ..vault.own_objects import RECOVERY, RESTORE_TEST
+from . import saved_agent, storage
+from .access import SPARE
+from .host_plans import HostPlanner
+from .kit_options import PREVIOUS, describe_kit
+from .observation import LOGINS, Cluster, Protection, Reader, check_hosts, observe_cluster
+from .placement import choose_placement
+from .plan import Answers, Plan
+from .questions import Interview
+from .site import KIT_KEY, Site
+from .storage import Options
+from .store_choice import StoreChoice
+from .work import HostPlan
+
+
+class Gap(Enum):
+    """Something that a takeover lacks."""
+
+    KIT = "There is no recovery kit in the working directory."
+    PASSWORD = "The kit's password is needed to update the kit."  # noqa: S105 - a message
+    SPARE_LOGIN = "The kit has no spare login for the agents of new hosts."
+    WRITING_KEY = "The kit has only its own key for the store, not the key with which the agents write."
+    WRITE_ACCESS = "The kit's directory is not writable."
+
+
+class Takeover(NamedTuple):
+    """The work.
+
+    Attributes:
+        kit: the options of vault_recovery_kit, without the path and the password.
+        problem: why no host gets its agent, or "". The kit must describe the hosts even then.
+    """
+
+    kit: Options
+    hosts: dict[str, HostPlan]
+    notes: list[str]
+    problem: str
+
+
+def list_gaps(kit: Mapping[str, Any], *, has_writing_key: bool = False) -> list[Gap]:
+    """Return what the variables of a kit lack for the agents of new hosts."""
+    gaps = [] if kit.get(LOGINS[SPARE]) else [Gap.SPARE_LOGIN]
+    needs_key = kit.get(KIT_KEY) and saved_agent.SavedAgent.from_kit(kit).has_key
+    if needs_key and not has_writing_key:
+        gaps.append(Gap.WRITING_KEY)
+    return gaps
+
+
+def select_installed(site: Site) -> Site:
+    """Return the input of a run that updates the installed services, and adds none."""
+    agents = [host for host in site.agents if host.facts["configs"]["snapshot"]]
+    return replace(site, agents=agents, adds_services=False)
+
+
+def plan_takeover(site: Site, kit: Mapping[str, Any], writing_key: Options, reading_key: Options) -> Takeover:
+    """Return the work. Each key replaces that of the first store, unless it is empty. Raises CustodesError."""
+    site = saved_agent.recall(site, kit)
+    connection = Connection.from_options(site.admin)
+    cluster = _observe(site, kit, connection)
+    # This refuses the kit of another cluster.
+    site.read_kit(None, str(cluster.health.cluster_id))
+    answers = _find_answers(site, kit, clean_secrets(writing_key), clean_secrets(reading_key))
+    logins = {name: kit[variable] for name, variable in LOGINS.items() if kit.get(variable)}
+    protection = Protection(logins, [], _read_logins_since(site), None, None, lacks_canary=False)
+    placement = choose_placement(site, cluster, answers.stores[0], {})
+    plan = Plan(site, cluster, protection, answers, [], placement)
+    try:
+        hosts, problem = _plan_hosts(plan), ""
+    except ProtectionError as error:
+        hosts, problem = {}, str(error)
+    notes = [*cluster.notes, *placement.notes, *_describe_lost_stores(answers)]
+    return Takeover(describe_kit(plan, logins, connection, hosts), hosts, notes, problem)
+
+
+def _observe(site: Site, kit: Mapping[str, Any], connection: Connection) -> Cluster:
+    """An earlier snapshot knows only an earlier login."""
+    for login in filter(None, (kit.get(LOGINS[RECOVERY]), *reversed(kit.get(PREVIOUS, ())))):
+        with suppress(VaultAuthError), auth.session(connection, login) as client:
+            return observe_cluster(site, Reader(client, may_log_in=False))
+    raise ProtectionError(f"{connection.url} accepts no login of the kit.")
+
+
+def _find_answers(site: Site, kit: Mapping[str, Any], writing_key: Options, reading_key: Options) -> Answers:
+    # The recovery may have read a copy of the store, which must not become the target of the backups.
+    silent = replace(site, settings={}, ask=lambda _question, _is_secret: None)
+    choice = StoreChoice(silent, Interview(silent), kit)
+    first, *others = choice.find()
+    stores = [storage.merge(first, writing_key), *others]
+    return Answers("", kit, stores, reading_key or choice.recall_kit_key(first), {})
+
+
+def _read_logins_since(site: Site) -> int:
+    """Only an administrator can look up the time of a login, but an installed restore test remembers it."""
+    servers = [host.facts["configs"]["restore-test"].get("server", {}) for host in site.agents]
+    return max((server.get("logins_since") or 0 for server in servers), default=0)
+
+
+def _plan_hosts(plan: Plan) -> dict[str, HostPlan]:
+    site, protection = plan.site, plan.protection
+    check_hosts(site)
+    has_new_host = not all(host.facts["configs"]["snapshot"] for host in site.agents)
+    gaps = list_gaps(plan.answers.kit, has_writing_key=has_credentials(plan.answers.stores[0]))
+    if has_new_host and gaps:
+        raise ProtectionError(" ".join(gap.value for gap in gaps))
+    if plan.placement.hosts and RESTORE_TEST not in protection.logins:
+        raise ProtectionError("The kit has no login for the restore test.")
+    planner = HostPlanner(plan, site.admin, protection.logins, protection.logins_since, may_grant=False)
+    return {name: replace(host, is_requested=True) for name, host in planner.describe().items()}
+
+
+def _describe_lost_stores(answers: Answers) -> list[str]:
+    known = [storage.get_label(store) for store in answers.stores]
+    return [
+        f"The agents no longer write to {label}, because it is not a store of the kit. Add it to vault_store."
+        for label in saved_agent.SavedAgent.from_kit(answers.kit).stores
+        if label not in known
+    ]

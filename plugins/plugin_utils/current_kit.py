@@ -1,0 +1,78 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The recovery kit that a run updates."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from ansible.template import Templar
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, VaultCipher, build_request
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit import copies
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import open_kit, write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.secrets import SECRETS, recall_password
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.takeover import Gap, list_gaps
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+
+
+class CurrentKit:
+    """The kit in `directory`, or else the one that the run is inside of, or else vault-kit. It may not exist yet.
+
+    Attributes:
+        is_inside: whether the run is inside of this kit, so that its variables may be outdated.
+        fingerprint: that of the kit when `read` has last decrypted it, or {}.
+    """
+
+    def __init__(self, templar: Templar, task_vars: Mapping[str, Any], directory: str = "") -> None:
+        self._templar, self._variables = templar, task_vars
+        enclosing = find_kit(task_vars["ansible_inventory_sources"])
+        chosen = directory or self._read_variable("vault_kit_directory") or enclosing or "vault-kit"
+        self.path = Path(controller_path(str(chosen)))
+        self.is_inside = enclosing is not None and enclosing.resolve() == self.path.resolve()
+        self.fingerprint: dict[str, str] = {}
+
+    def _read_variable(self, name: str) -> Any:
+        return read_set(self._variables["hostvars"]["localhost"], [name]).get(name)
+
+    def find_password(self, typed: str = "") -> str:
+        """Return the first password that opens the kit: `typed`, vault_kit_password, or the kit's own. Otherwise ""."""
+        stored = recall_password(self._read_variable(SECRETS) or {})
+        for password in filter(None, (typed, self._read_variable("vault_kit_password"), stored)):
+            with suppress(ConfigError, FileError):
+                if open_kit(self.path, VaultCipher(self._templar, str(password))):
+                    return str(password)
+        return ""
+
+    def list_takeover_gaps(self, typed_password: str = "") -> list[Gap]:
+        """Return what a takeover onto new hosts lacks. After PASSWORD, call this again. Raises FileError."""
+        if not self.read(None)["exists"]:
+            return [Gap.KIT]
+        password = self.find_password(typed_password)
+        gaps = list_gaps(self.read(password)["variables"]) if password else [Gap.PASSWORD]
+        return gaps if os.access(self.path, os.W_OK) else [*gaps, Gap.WRITE_ACCESS]
+
+    def read(self, password: str | None, cluster_id: str | None = None) -> Mapping[str, Any]:
+        """Return the result of vault_recovery_kit_info. Raises CustodesError."""
+        kit = read_kit(self.path, None if password is None else VaultCipher(self._templar, password), cluster_id)
+        if kit["variables"]:
+            self.fingerprint = copies.take_fingerprint(self.path, kit["variables"])
+        return kit
+
+    def write(self, password: str, options: Mapping[str, Any], *, check_mode: bool = False) -> dict[str, Any]:
+        """Return the result of vault_recovery_kit. Raises CustodesError."""
+        request = build_request(self._variables, options, may_be_outdated=self.is_inside)
+        return write_kit(self.path, request, VaultCipher(self._templar, password), ROOT, check_mode=check_mode)
+
+    def advise_on_copies(self, password: str, before: Mapping[str, str]) -> list[str]:
+        """Return what the user must do with the copies that have the fingerprint `before`. Raises CustodesError."""
+        self.read(password)
+        return copies.advise(before, self.fingerprint)
