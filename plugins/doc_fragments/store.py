@@ -209,6 +209,7 @@ options:
       server_side_encryption:
         description:
           - Server-side encryption of the objects. The default is V(aws:kms).
+          - If this is not set and the service refuses V(aws:kms), the upload uses another kind, with a warning.
         type: str
         choices: ["aws:kms", AES256, none]
       kms_key_id:

@@ -255,6 +255,16 @@ def test_object_lock_is_refused_in_a_bucket_without_it(s3: SeaweedFS, bucket: st
     assert "wait" not in str(caught.value)
 
 
+@both_sizes
+def test_default_encryption_needs_no_kms(s3: SeaweedFS, bucket: str, data: bytes) -> None:
+    store = make_store(s3, bucket, server_side_encryption=None, retries=0)
+    put(store, data)
+
+    assert content(store) == data
+    assert s3.s3().head_object(Bucket=bucket, Key=f"{PREFIX}/{NAME}")["ServerSideEncryption"] == "AES256"
+    assert len(store.check_protection(NAME)) == 1
+
+
 def test_kms_encryption_is_refused_without_a_kms(s3: SeaweedFS, bucket: str) -> None:
     with pytest.raises(FileError, match="PutObject failed with 500 InternalError"):
         put(make_store(s3, bucket, server_side_encryption="aws:kms", retries=0), SMALL)

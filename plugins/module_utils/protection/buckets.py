@@ -8,19 +8,15 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from datetime import datetime, timedelta, timezone
 from typing import Any, cast
 
 from ..base.errors import ProtectionError, RefusedError, S3Error, StoreError
 from ..stores import open_store
 from ..stores.credentials import has_credentials
 from ..stores.regions import is_aws
-from ..stores.s3_client import Bucket
+from ..stores.s3_encryption import is_chosen, list_choices, open_for_tests, read_default_key, try_upload
 from ..stores.sdk import SdkStore
 from .storage import Options, get_label
-
-_PART = {"Body": b"check", "ContentMD5": "C6RDnumkbZ2fFMYPiPRfhw=="}
-"""A bucket with a default object lock refuses a part without a checksum."""
 
 _OF_THE_CONTROLLER = ("profile", "ca_cert", "age_identity")
 _READ_ACTIONS = ("s3:ListBucket", "s3:ListBucketVersions", "s3:GetObject", "s3:GetObjectVersion", "kms:Decrypt")
@@ -57,11 +53,11 @@ def prepare_bucket(store: Options, seal_key: str, installed: Sequence[Options], 
     may_be_seal_key = _may_be_same_key(default_key or "", seal_key)
     # This comes before the test, because the policy may be the remedy for a refusal.
     _show_policy(store, "" if may_be_seal_key else default_key or "", say)
-    if installed or {"server_side_encryption", "kms_key_id"} & set(store):
+    if installed or is_chosen(store):
         if has_credentials(store):
             _try_upload(store)
         return store
-    chosen = _choose_encryption(store, _list_choices(store, default_key or "", may_be_seal_key))
+    chosen = _choose_encryption(store, list_choices(store, default_key or "", may_be_seal_key))
     if warning := _describe_fallback(chosen, default_key, may_be_seal_key):
         say(warning)
     return chosen
@@ -86,29 +82,20 @@ def _differs(store: Options, installed: Options) -> bool:
     return any(installed.get(name) != value for name, value in store.items() if name not in _OF_THE_CONTROLLER)
 
 
-def _open_bucket(store: Options) -> Bucket:
-    # A service without a KMS refuses encryption with HTTP 500, which a retry would only repeat.
-    return Bucket({**store, "retries": 0, "timeout": 10})
-
-
 def _needs_region(store: Options, reported: str) -> bool:
     """Outside of AWS, the option is the user's name for a site. Add it only if the controller signs with it."""
-    return is_aws(store) or reported == _open_bucket(store).signing_region
+    return is_aws(store) or reported == open_for_tests(store).signing_region
 
 
 def _read_settings(store: Options) -> tuple[str, str | None]:
     """Return the region, and the KMS key of the default encryption. The key is None if it cannot be read."""
-    region = ""
     try:
-        bucket = _open_bucket(store)
+        bucket = open_for_tests(store)
         head = bucket.send("head_bucket", "read the region")
         region = head.get("BucketRegion") or head["ResponseMetadata"]["HTTPHeaders"].get("x-amz-bucket-region") or ""
-        response = bucket.send("get_bucket_encryption", "read the default encryption")
-    except StoreError as error:
-        has_no_setting = isinstance(error, S3Error) and error.status in (404, 501)
-        return region, "" if has_no_setting else None
-    rules = response.get("ServerSideEncryptionConfiguration", {}).get("Rules") or [{}]
-    return region, rules[-1].get("ApplyServerSideEncryptionByDefault", {}).get("KMSMasterKeyID") or ""
+    except StoreError:
+        return "", None
+    return region, read_default_key(bucket)
 
 
 def _get_key_id(key: str) -> str:
@@ -119,16 +106,6 @@ def _may_be_same_key(default_key: str, seal_key: str) -> bool:
     ids = [_get_key_id(key) for key in (default_key, seal_key)]
     # An alias can stand for any key.
     return all(ids) and (ids[0] == ids[1] or any(key.startswith(("alias/", "?")) for key in ids))
-
-
-def _list_choices(store: Options, default_key: str, may_be_seal_key: bool) -> list[Options]:
-    """Return the kinds of encryption to try, best first. Without a request for one, the bucket's default applies."""
-    choices: list[Options] = [{"server_side_encryption": "AES256"}]
-    if default_key and not may_be_seal_key:
-        choices.insert(0, {"server_side_encryption": "aws:kms", "kms_key_id": default_key})
-    if store.get("endpoint_url") and not may_be_seal_key:
-        choices.append({"server_side_encryption": "none"})
-    return choices
 
 
 def _choose_encryption(store: Options, choices: list[Options]) -> Options:
@@ -159,22 +136,7 @@ def _describe_fallback(store: Options, default_key: str | None, may_be_seal_key:
 
 
 def _try_upload(store: Options) -> bool:
-    """Start and abort an upload. Return whether the service confirms the encryption, which some services ignore."""
-    bucket, encryption = _open_bucket(store), store.get("server_side_encryption", "aws:kms")
-    key, action = f"{store.get('prefix', '').strip('/')}/custodes-access-check".lstrip("/"), "test an upload"
-    request: dict[str, Any] = {"ServerSideEncryption": encryption, "SSEKMSKeyId": store.get("kms_key_id")}
-    if store.get("object_lock_mode"):
-        action = "test an upload with an object lock, which needs s3:PutObjectRetention,"
-        request["ObjectLockMode"] = store["object_lock_mode"]
-        request["ObjectLockRetainUntilDate"] = datetime.now(timezone.utc) + timedelta(days=store["object_lock_days"])
-    arguments = {name: value for name, value in request.items() if value not in (None, "none")}
-    upload = bucket.send("create_multipart_upload", action, Key=key, **arguments)
-    try:
-        part = bucket.send("upload_part", action, Key=key, UploadId=upload["UploadId"], PartNumber=1, **_PART)
-    finally:
-        with suppress(StoreError):
-            bucket.send("abort_multipart_upload", action, Key=key, UploadId=upload["UploadId"])
-    return encryption in (upload.get("ServerSideEncryption"), part.get("ServerSideEncryption"))
+    return try_upload(open_for_tests(store), store)
 
 
 def _show_policy(store: Options, default_key: str, say: Callable[[str], None]) -> None:

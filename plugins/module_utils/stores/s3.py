@@ -22,6 +22,7 @@ from ..snapshot.names import SUFFIX, cluster_in_name
 from .base import MANIFEST_SUFFIX, MAX_NAME_BYTES, StoredSnapshot, describe_object, is_valid_name, limit_size
 from .objects import ObjectStore
 from .s3_client import Bucket, quote_safely
+from .s3_encryption import DEFAULT, find_substitute, get_attributes, is_chosen, is_refusal, open_for_tests
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
 from .s3_versions import EarlierVersions, list_layers
 
@@ -56,6 +57,9 @@ class S3Store(ObjectStore):
         """
         super().__init__(options, f"s3://{options['bucket']}")
         self._bucket = Bucket(options, client)
+        self._open_for_tests = partial(open_for_tests, options, client)
+        self._substitute: Mapping[str, Any] = {}
+        """The options of the encryption in use, if the service has refused the default."""
         self._now = now
         self._written: dict[str, UploadedObject] = {}
         self._requested: dict[str, dict[str, Any]] = {}
@@ -73,17 +77,18 @@ class S3Store(ObjectStore):
     @contextmanager
     def upload(self, key: str, *, is_manifest: bool) -> Iterator[Any]:
         name, attributes = self._name(key), self._attributes()
+        amend = partial(self._replace_encryption, attributes)
         if is_manifest:
             # The manifest is small and often read, so it uses the standard storage class. It gets the same object lock
             # as the snapshot, because a snapshot without a manifest counts as not verified.
             yield (body := BytesIO())
             attributes["ContentType"] = "application/json"
-            put_object(self._bucket, key, f"write {name}", body, attributes, replace=True)
+            put_object(self._bucket, key, f"write {name}", body, attributes, amend, replace=True)
             return
         attributes["ContentType"] = "application/gzip"
         if self.options.get("storage_class"):
             attributes["StorageClass"] = self.options["storage_class"]
-        upload = Upload(self._bucket, key, name, attributes)
+        upload = Upload(self._bucket, key, name, attributes, amend)
         try:
             yield upload
             self._written[name] = upload.finish()
@@ -170,6 +175,16 @@ class S3Store(ObjectStore):
 
     def check_protection(self, name: str) -> list[str]:
         """See `Store`. Some services accept the headers for encryption and object lock, and then ignore them."""
+        warnings = self._compare_protection(name)
+        if self._substitute:
+            used = " and ".join(f"{option}={value}" for option, value in self._substitute.items())
+            warnings.append(
+                f"{self.label} refuses the default encryption {DEFAULT}, so {name} was stored with "
+                f"{quote_safely(self.options, used)}. To confirm that, add it to the options of the store."
+            )
+        return warnings
+
+    def _compare_protection(self, name: str) -> list[str]:
         requested = self._requested.get(name, {})
         subject, options = f"{self.label}/{name}", self.options
         read_head = partial(self._bucket.send, "head_object", f"check the protection of {name}", Key=self._key(name))
@@ -263,15 +278,20 @@ class S3Store(ObjectStore):
             if error.code != "NoSuchUpload":
                 raise
 
+    def _replace_encryption(self, attributes: dict[str, Any], error: S3Error) -> bool:
+        """See `Amend`."""
+        is_required = is_chosen(self.options) or self.options.get("on_missing_protection") == "fail"
+        if is_required or self._substitute or not is_refusal(error):
+            return False
+        self._substitute = find_substitute(self._open_for_tests(), self.prefix)
+        del attributes["ServerSideEncryption"]
+        attributes.update(get_attributes(self._substitute))
+        return bool(self._substitute)
+
     def _attributes(self) -> dict[str, Any]:
         """Return the attributes of every object, with their names in the S3 API."""
         options = self.options
-        attributes: dict[str, Any] = {}
-        encryption = options.get("server_side_encryption") or "aws:kms"
-        if encryption != "none":
-            attributes["ServerSideEncryption"] = encryption
-        if options.get("kms_key_id"):
-            attributes["SSEKMSKeyId"] = options["kms_key_id"]
+        attributes = get_attributes(self._substitute or options)
         if options.get("tags"):
             attributes["Tagging"] = urlencode(options["tags"], quote_via=quote)
         if options.get("object_lock_mode"):
@@ -334,7 +354,7 @@ def _check_encryption(response: Response, options: Mapping[str, Any]) -> Iterato
             "preferably with a KMS key."
         )
         return
-    encryption, key = options.get("server_side_encryption") or "aws:kms", options.get("kms_key_id") or ""
+    encryption, key = options.get("server_side_encryption") or DEFAULT, options.get("kms_key_id") or ""
     # These values are the choice of a user who has no KMS key for the bucket.
     if encryption == "AES256" or (encryption == "none" and options.get("endpoint_url")):
         return

@@ -41,6 +41,8 @@ _TRANSFER_ERRORS = {
 """Errors that show damaged data. A weaker checksum would only hide the damage."""
 
 _Result = TypeVar("_Result")
+Amend = Callable[[S3Error], bool]
+"""Gets the error of an upload's first request. Returns whether it has changed the attributes for another try."""
 
 
 @dataclass(frozen=True)
@@ -76,7 +78,9 @@ class _Part:
 class Upload:
     """Collect data and send it in parts, or in a single request if it fits into one part."""
 
-    def __init__(self, bucket: Bucket, key: str, name: str, attributes: Mapping[str, Any]) -> None:
+    def __init__(
+        self, bucket: Bucket, key: str, name: str, attributes: Mapping[str, Any], amend: Amend | None = None
+    ) -> None:
         """Prepare the upload without sending a request.
 
         Args:
@@ -89,6 +93,7 @@ class Upload:
         self._key = key
         self._action = f"upload {name}"
         self._attributes = attributes
+        self._amend = amend
         # The size never changes during an upload, because Cloudflare R2 refuses parts of different sizes.
         self._part_size: int = (bucket.options.get("part_size_mib") or 0) * 2**20 or PART
         self._part = BytesIO()
@@ -121,7 +126,7 @@ class Upload:
     def finish(self) -> UploadedObject:
         """Complete the upload. Raise StoreError if that fails."""
         if self._id is None:
-            return put_object(self._bucket, self._key, self._action, self._part, self._attributes)
+            return put_object(self._bucket, self._key, self._action, self._part, self._attributes, self._amend)
         self._send_part()
         self._wait_for_parts(0)
         digest = _hash(self._algorithm, b"".join(part.digest for part in self._sent))
@@ -182,7 +187,7 @@ class Upload:
     def _send_part(self) -> None:
         if self._id is None:
             self._first_bytes = self._part.getvalue()[:_START_BYTES]
-            self._sent.append(_negotiate(self._bucket, self._start, self._attributes))
+            self._sent.append(_negotiate(self._bucket, self._start, self._attributes, self._amend))
         else:
             self._wait_for_parts(_PARALLEL_UPLOADS - 1)
             self._in_flight.append(start_in_thread(self._upload, self._id, self._number, self._part))
@@ -214,7 +219,14 @@ class Upload:
 
 
 def put_object(
-    bucket: Bucket, key: str, action: str, body: BytesIO, attributes: Mapping[str, Any], *, replace: bool = False
+    bucket: Bucket,
+    key: str,
+    action: str,
+    body: BytesIO,
+    attributes: Mapping[str, Any],
+    amend: Amend | None,
+    *,
+    replace: bool = False,
 ) -> UploadedObject:
     """Send an object in a single request. Raise StoreError if that fails."""
 
@@ -229,7 +241,7 @@ def put_object(
             _create(bucket, "put_object", action, written, Key=key, Body=body, **fields, **attributes)
         return written
 
-    return _negotiate(bucket, send, attributes)
+    return _negotiate(bucket, send, attributes, amend)
 
 
 def _create(bucket: Bucket, operation: str, action: str, written: UploadedObject, **request: Any) -> None:
@@ -257,7 +269,18 @@ def _is_own(bucket: Bucket, key: str, action: str, written: UploadedObject) -> b
         return next(bucket.chunks(body, key, action, _START_BYTES), b"") == written.start
 
 
-def _negotiate(bucket: Bucket, send: Callable[[str], _Result], attributes: Mapping[str, Any]) -> _Result:
+def _negotiate(
+    bucket: Bucket, send: Callable[[str], _Result], attributes: Mapping[str, Any], amend: Amend | None
+) -> _Result:
+    try:
+        return _negotiate_checksum(bucket, send, attributes)
+    except S3Error as error:
+        if not (amend and amend(error)):
+            raise
+    return _negotiate_checksum(bucket, send, attributes)
+
+
+def _negotiate_checksum(bucket: Bucket, send: Callable[[str], _Result], attributes: Mapping[str, Any]) -> _Result:
     """Call `send` with each allowed checksum algorithm until the service accepts one.
 
     Each upload tries the algorithms again with its own requests, because a service can accept an algorithm for a

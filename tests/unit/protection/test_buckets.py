@@ -44,7 +44,7 @@ class Account:
 @pytest.fixture
 def account(monkeypatch):
     account = Account()
-    monkeypatch.setattr(buckets, "_open_bucket", lambda _store: account)
+    monkeypatch.setattr(buckets, "open_for_tests", lambda _store: account)
     return account
 
 
