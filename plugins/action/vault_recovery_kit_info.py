@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -82,6 +83,12 @@ def read_kit(path: Path, cipher: VaultCipher | None, cluster_id: str | None = No
         secrets = variables.pop(kit_secrets.SECRETS)
         variables = {**_read_public(path / PUBLIC_VARIABLES, secrets), **variables}
     return {"exists": True, "variables": resolve_files(variables, path)}
+
+
+def read_kit_without_secrets(path: Path, cluster_id: str) -> dict[str, Any]:
+    """Return the variables of this cluster's kit, with None for each secret. Raises FileError."""
+    open_kit(path, None, cluster_id)
+    return dict(resolve_files(_read_public(path / PUBLIC_VARIABLES, defaultdict(lambda: None)), path))
 
 
 def _read_public(file: Path, secrets: Any) -> dict[str, Any]:

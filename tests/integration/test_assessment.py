@@ -7,13 +7,25 @@ import json
 import secrets
 import subprocess
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
+from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fixes import PLACEHOLDER
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.kit_record import (
+    describe_kit,
+    write_kit_record,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import SNAPSHOT
 from lab.binaries import server
 from lab.disasters import start_worlds
 from lab.playbook import ROOT, Playbook, take_snapshot
@@ -65,6 +77,46 @@ def test_playbook_writes_the_report_and_nothing_else(world, tmp_path):
     assert world.s3.endpoint in rows["credentials_stolen"]["fix"]
     for secret in (cluster.root_token, world.s3.access_key, world.s3.secret_key):
         assert secret not in "".join([run.output, *files])
+
+
+@pytest.mark.extra
+@pytest.mark.parametrize("is_inside", [True, False], ids=["in the kit", "beside the kit"])
+def test_playbook_finds_the_store_in_the_kit(world, tmp_path, is_inside):
+    world.protected()
+    cluster, kit = world.cluster, tmp_path / "vault-kit"
+    admin = VaultClient(world.connection, cluster.root_token)
+    health = admin.status("sys/health")[1]
+    servers = admin.request("GET", "sys/storage/raft/configuration")["data"]["config"]["servers"]
+    nodes = {one["node_id"]: one["address"] for one in servers}
+    write_kit_record(
+        open_store(world.store), describe_kit(health["cluster_id"], [health["version"]], nodes, "", True), 1
+    )
+    variables = {
+        "vault_recovery_store": world.store,
+        "vault_recovery_rpo": "45m",
+        "vault_recovery_ca_cert": str(cluster.ca_file),
+        "vault_protect_spare_auth": access.issue_login(admin, SNAPSHOT),
+    }
+    request = Request(health["cluster_id"], "prod", variables, {"a": {"vault_api_addr": cluster.addresses[0]}})
+    cipher = SimpleNamespace(encrypt=lambda text: VaultLib().encrypt(text, VaultSecret(b"password")).decode())
+    write_kit(kit, request, cipher, tmp_path / "no collection", check_mode=False)
+    (tmp_path / "password").write_text("password")
+    playbook = Playbook({"vault_assess_directory": str(tmp_path)}, tmp_path / "run", name="playbooks/assess_vault.yml")
+
+    if is_inside:
+        run = replace(playbook, env={"PWD": str(kit)}).run("-vvv", "-iinventory.yml", "--vault-pass-file=../password")
+    else:
+        env = {"VAULT_ADDR": cluster.addresses[0], "VAULT_CACERT": str(cluster.ca_file), "VAULT_TOKEN": admin.token}
+        run = replace(playbook, env={**env, "PWD": str(tmp_path)}).run("-vvv", vault_kit_password="password")
+
+    assert run.rc == 0, run.output
+    result = json.loads((tmp_path / "vault-assessment.json").read_text())
+    rows = {one["id"]: one for one in (*result["disasters"], *result["findings"])}
+    assert (rows["cluster_lost"]["verdict"], result["kit_rebuilds"]) == ("survives", "yes")
+    assert result["objective_seconds"] == 2700
+    assert "kit_outdated" not in rows
+    assert world.s3.secret_key not in run.output
+    assert variables["vault_protect_spare_auth"]["secret_id"] not in run.output
 
 
 def test_the_documented_policy_sees_what_a_weak_token_cannot(world):

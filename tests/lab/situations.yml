@@ -458,6 +458,13 @@ situations:
     series:
       vault_snapshot_escrow_outdated: [0, 1, 0]
 
+  - alert: VaultKitOutdated
+    fault: Vault is upgraded after the kit was written
+    near_miss: The version and the nodes stay the same
+    job: node
+    series:
+      vault_snapshot_kit_outdated: [0, 1, 0]
+
   - alert: VaultPkiIssuerExpiring
     fault: In 29 days, a role's certificates would outlive their issuer
     near_miss: They would in 31 days

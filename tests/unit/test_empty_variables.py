@@ -26,13 +26,13 @@ def test_an_action_ignores_it_but_keeps_a_value_that_turns_a_setting_off(empty):
 
 def test_the_assessment_gets_its_defaults(empty):
     given = dict.fromkeys(("vault_rpo", "vault_assess_region", "vault_assess_fail_on"), empty)
-    variables = load("playbooks/assess_vault.yml")[-1]["tasks"][0]["vars"]
+    variables = load("playbooks/assess_vault.yml")[-1]["tasks"][-1]["vars"]
     read, show = load("playbooks/tasks/assess.yml")
     options = {
         **read["custodes.security_dr.vault_assessment_info"],
         **show["custodes.security_dr.vault_assessment_report"],
     }
-    templar = Templar(DataLoader(), {**variables, **given})
+    templar = Templar(DataLoader(), {**variables, **given, "__assess_inputs": {"rpo": None}})
     rendered = templar.template({name: options[name] for name in ("rpo", "cluster_region", "fail_on")})
     assert to_plain(rendered) == {"fail_on": "never"}
 

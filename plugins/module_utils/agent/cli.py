@@ -17,6 +17,7 @@ from ..base.errors import ConfigError
 from .canary import Canary
 from .dead_letters import DeadLetters
 from .detect import Detect
+from .kit_record import RecordKit
 from .restore_test import RestoreTest
 from .standby import HostSnapshot, Standby
 from .watchdog import Watchdog
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
 EXIT_USAGE = 2
 
 
-COMMANDS = (Canary, DeadLetters, Detect, RestoreTest, HostSnapshot, Standby, Watchdog)
+COMMANDS = (Canary, DeadLetters, Detect, RecordKit, RestoreTest, HostSnapshot, Standby, Watchdog)
 
 
 def main(

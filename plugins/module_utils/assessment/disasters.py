@@ -203,7 +203,7 @@ def lose_seal_key(estate: Estate) -> Verdict:
     if estate.has_other_storage:
         return Verdict(FAILS, ALL, f"{why} An escrow snapshot needs Raft. {estate.migration}")
     if not estate.stores:
-        return Verdict(UNKNOWN, UNKNOWN, f"{why} No store was given to find an escrow snapshot.", fixes.assess())
+        return _lack_store(estate, f"{why} No store is known that could have an escrow snapshot.")
     for store in estate.stores:
         if isinstance(store.snapshot, Unknown):
             return estate.unknown(store.snapshot, why, fixes.assess())
@@ -243,7 +243,7 @@ def lose_logins(estate: Estate) -> Verdict:
     """Return whether a restored cluster lets an operator in. Nothing can show that every token and login fails."""
     cluster, fixes = estate.cluster, estate.fixes
     if not estate.stores:
-        return Verdict(UNKNOWN, UNKNOWN, "No store was given, so no snapshot was checked.", fixes.assess())
+        return _lack_store(estate)
     store = _find_latest(estate) or estate.stores[0]
     restore = judge_restore(estate, store, any_age=True)
     snapshot = store.snapshot
@@ -279,6 +279,19 @@ def _find_recovery_login(estate: Estate, snapshot: Snapshot) -> Login | Unknown:
     return Login() if is_newer else today
 
 
+def _lack_store(estate: Estate, why: str = "No store is known, so no snapshot was checked.") -> Verdict:
+    """Return the verdict without a store. Only protect_vault creates the recovery login."""
+    login, fix = estate.cluster.login, estate.fixes.assess()
+    if isinstance(login, Unknown):
+        advice = "If the cluster has no backups, run protect_vault."
+    elif login.role:
+        advice = "The cluster is protected: run this in its kit, with its inventory, or with vault_store."
+    else:
+        advice = "protect_vault has not protected this cluster. If it has other backups, set vault_store."
+        fix = estate.fixes.protect()
+    return Verdict(UNKNOWN, UNKNOWN, f"{why} {advice}", fix)
+
+
 def _judge_stores(estate: Estate, judge: Judge) -> Verdict:
     """Return the verdict of the best store."""
     if estate.cluster.storage == "inmem":
@@ -287,7 +300,7 @@ def _judge_stores(estate: Estate, judge: Judge) -> Verdict:
         why = f"The storage '{estate.cluster.storage}' has no Raft snapshots, and its own backups are not checked."
         return Verdict(UNKNOWN, UNKNOWN, f"{why} {estate.migration}")
     if not estate.stores:
-        return Verdict(UNKNOWN, UNKNOWN, "No store was given, so no snapshot was checked.", estate.fixes.assess())
+        return _lack_store(estate)
     verdicts = []
     for store in estate.stores:
         verdict = judge_restore(estate, store)

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from ..backup.kit_record import KitRecord
 from ..backup.lineage import Identity, identify_cluster
 from ..backup.proven import Trial
 from ..pki.vault_deadlines import Deadlines
@@ -232,6 +233,7 @@ class Backups:
         rejected: the reasons why newer snapshots do not count.
         shares_account: whether the bucket is in the AWS account of the seal key.
         trials: the evidence of restore tests and of prove_vault.
+        kit: the record of the recovery kit, if the store has one.
     """
 
     label: str
@@ -242,3 +244,4 @@ class Backups:
     region: str = ""
     shares_account: bool = False
     trials: Sequence[Trial] = ()
+    kit: KitRecord | Unknown | None = None

@@ -17,6 +17,7 @@ from .cluster import observe_cluster
 from .estate import Estate, Verdict
 from .facts import Regions
 from .findings import list_findings
+from .kit import judge_rebuild
 from .proof import add_proof
 from .sites import observe_sites
 from .stores import observe_stores
@@ -52,7 +53,13 @@ def assess(
 
 def conclude(estate: Estate) -> dict[str, Any]:
     """Return the assessment in the format FORMAT. This sends no request."""
-    cluster = estate.cluster
+    cluster, rebuild = estate.cluster, judge_rebuild(estate)
+    rows = {
+        name: {"id": name, "title": title, **_describe(add_proof(estate, name, judge(estate)))}
+        for name, title, judge in DISASTERS
+    }
+    if estate.snapshots:
+        rows["cluster_lost"]["why"] += f" {rebuild.why}"
     return {
         "format": FORMAT,
         "assessed_at": format_utc(estate.now),
@@ -63,10 +70,8 @@ def conclude(estate: Estate) -> dict[str, Any]:
             "problem": cluster.problem,
         },
         "stores": [store.label for store in estate.stores],
-        "disasters": [
-            {"id": name, "title": title, **_describe(add_proof(estate, name, judge(estate)))}
-            for name, title, judge in DISASTERS
-        ],
+        "disasters": list(rows.values()),
+        "kit_rebuilds": rebuild.answer,
         "findings": [asdict(finding) for finding in list_findings(estate)],
     }
 

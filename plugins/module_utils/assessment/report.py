@@ -15,6 +15,7 @@ from ..base.page import Page
 from ..base.text import escape_line
 from .estate import FAILS, SOME, SURVIVES, UNKNOWN, VERDICTS, format_age
 from .fixes import PLACEHOLDER
+from .kit import NEEDS_BINARY, NO
 from .pki import CRL, ISSUER
 
 WIDTH = 100
@@ -106,7 +107,8 @@ def format_table(assessment: Mapping[str, Any], *, is_brief: bool = False) -> It
     yield f"\n{row('DISASTER', 'VERDICT', 'DATA AT RISK', 'FIX')}", ""
     for one in assessment["disasters"]:
         yield row(one["title"], one["verdict"], describe_risk(one), fixes.get(one["fix"], "")), one["verdict"]
-        if not is_brief or one["verdict"] != "survives" or one["fix"]:
+        lacks_machines = one["id"] == "cluster_lost" and assessment.get("kit_rebuilds") in (NEEDS_BINARY, NO)
+        if not is_brief or one["verdict"] != "survives" or one["fix"] or lacks_machines:
             yield from wrap(one["why"])
         if not is_brief:
             yield from wrap(describe_evidence(one))

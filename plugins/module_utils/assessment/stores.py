@@ -20,6 +20,7 @@ from ..backup.escrows import Escrow, find_best, list_escrows, locate_escrow
 from ..backup.evidence import read_trials
 from ..backup.fetch import LATEST, FetchResult, preview
 from ..backup.inventory import take_inventory
+from ..backup.kit_record import KitRecord, read_kit_record
 from ..base.errors import CustodesError, FileError, MixedClustersError, S3Error, SnapshotError
 from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, predict_by_marks
 from ..snapshot.passport import get_passport
@@ -134,8 +135,17 @@ def _observe(options: Mapping[str, Any], now: float, name: str = LATEST) -> _Obs
     snapshot = _describe(found)
     if isinstance(snapshot, Unknown):
         return without(snapshot)
-    backups = Backups(store.label, shown, snapshot, rejected, trials=[] if snapshot.is_escrow else read_trials(store))
+    backups = Backups(store.label, shown, snapshot, rejected)
+    if not snapshot.is_escrow:
+        backups = replace(backups, trials=read_trials(store), kit=_read_kit(store))
     return _Observed(observe_lock(backups, store, options), found)
+
+
+def _read_kit(store: Store) -> KitRecord | Unknown | None:
+    try:
+        return read_kit_record(store)
+    except FileError as error:
+        return _describe_failure(error)
 
 
 def _find_unread(store: Store, now: datetime) -> Unknown | None:

@@ -104,17 +104,21 @@ def _read_last_proof(store: Store) -> Iterator[Trial]:
             yield make_trial(PROOF, parse_time(proof["proven_at"]), snapshot, passed=passed, failed=failed)
 
 
-def read_record(store: Store) -> list[Trial]:
-    """Return the trials of the record, oldest first. Raises FileError."""
+def read_if_present(store: Store, name: str) -> Manifest | None:
+    """Return a manifest that a store may lack. Raises FileError."""
     with isolate_store(store):
         try:
-            stored = store.read_manifest(EVIDENCE)
+            return store.read_manifest(name)
         except RefusedError:
             # If a key may list only its prefix, S3 refuses a missing object too.
-            if EVIDENCE + MANIFEST_SUFFIX in store.list_files().sizes:
+            if name + MANIFEST_SUFFIX in store.list_files().sizes:
                 raise
-            return []
-    trials = sanitize(stored, {"trials": [_TRIAL]})["trials"]
+            return None
+
+
+def read_record(store: Store) -> list[Trial]:
+    """Return the trials of the record, oldest first. Raises FileError."""
+    trials = sanitize(read_if_present(store, EVIDENCE), {"trials": [_TRIAL]})["trials"]
     try:
         return [cast("Trial", {**trial, "ended_at": to_unix_time(trial["ended_at"])}) for trial in trials]
     except (ValueError, OverflowError):

@@ -44,6 +44,7 @@ from .clusters import advise
 from .dependencies import read_dependencies
 from .download import Source
 from .escrow_check import check_escrow
+from .kit_record import check_kit
 from .lineage import Identity, Line, Relation, identify, identify_cluster, relate
 from .schedule import describe_load, read_rpo
 from .settings import Settings
@@ -108,6 +109,7 @@ class Report:
         skipped: reason why the run was skipped, otherwise None.
         error_type: name of the exception that failed the run, or SnapshotError if none was raised.
         escrow_outdated: see `EscrowCheck`.
+        kit_outdated: see `check_kit`.
     """
 
     result: str
@@ -120,6 +122,7 @@ class Report:
     skipped: str | None = None
     error_type: str = SnapshotError.__name__
     escrow_outdated: bool | None = None
+    kit_outdated: bool | None = None
 
     def fail(self, error: Exception) -> None:
         """Record the error as the reason for the failure."""
@@ -265,6 +268,7 @@ class _Run:
             is_own_snapshot = (last_valid or {}).get("name") == (self.state.last_snapshot or {}).get("name")
             if is_own_snapshot:
                 self.pki_text = None
+                self._check_kit(self.state.last_snapshot or {})
             self._check_escrow(last_valid, None)
             return
         previous = self._find_last_valid_manifest()
@@ -299,6 +303,7 @@ class _Run:
                     upload.maintain(partial(upload.prune, self.started, self.line, own_names, forget, newest))
                 upload.maintain(partial(upload.report_generations, self.line, newest))
         self._check_escrow(snapshot.manifest, previous)
+        self._check_kit(snapshot.manifest)
 
     def _expect_identity(self, health: Mapping[str, Any]) -> Identity:
         """Only a snapshot shows the nodes. Before the download, assume those of this host's last snapshot."""
@@ -359,6 +364,11 @@ class _Run:
         found = check_escrow(stores, newest or {}, previous, self.started)
         self.report.escrow_outdated = found.is_outdated
         self.report.warnings += found.warnings
+
+    def _check_kit(self, newest: Manifest) -> None:
+        stores = [upload.destination.store for upload in self.uploads if not upload.problem]
+        self.report.kit_outdated, warnings = check_kit(stores, newest)
+        self.report.warnings += warnings
 
     def _remember(self) -> None:
         """Add the verified copies of a healthy snapshot to this host's state."""
@@ -552,7 +562,12 @@ def _write_metrics(
     if pki_text is None:
         pki_text = pki_metrics.read_previous(path)
     try:
-        values = {"duration_seconds": report.duration, "rpo_seconds": rpo, "escrow_outdated": report.escrow_outdated}
+        values = {
+            "duration_seconds": report.duration,
+            "rpo_seconds": rpo,
+            "escrow_outdated": report.escrow_outdated,
+            "kit_outdated": report.kit_outdated,
+        }
         textfile.write(path, metrics.describe_run(report.result, values, state, uploads, ended, name) + pki_text)
     except FileError as error:
         report.warnings.append(f"Cannot write the metrics of this run: {error}")

@@ -109,7 +109,7 @@ class PassportCollector:
     def add_nodes(self, configuration: object) -> None:
         """Keep the Raft configuration in meta.json."""
         servers = sanitize(configuration, {"Servers": [{"ID": str, "Address": str}]})["Servers"]
-        self._lists["nodes"] = [f"{server['ID']} {server['Address']}"[:_MAX_NAME_BYTES] for server in servers]
+        self._lists["nodes"] = [describe_node(server["ID"], server["Address"]) for server in servers]
 
     def add_sealed_sums(self, blob: bytes) -> None:
         """Keep the ID of the key with which the seal encrypts today. `blob` is the file SHA256SUMS.sealed."""
@@ -182,6 +182,11 @@ class PassportCollector:
 
 def _mark(ciphertext: bytes) -> str:
     return hashlib.sha256(ciphertext).hexdigest()[:16] if ciphertext else ""
+
+
+def describe_node(node_id: str, address: str) -> str:
+    """Return an item of the field ``nodes``."""
+    return f"{node_id} {address}"[:_MAX_NAME_BYTES]
 
 
 def get_passport(source: Mapping[str, object]) -> Passport:

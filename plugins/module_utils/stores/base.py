@@ -23,6 +23,8 @@ LOCK = "recovery-lock-{}" + SUFFIX
 """Lock name template, filled with the recovery ID. A lock is a manifest without a snapshot, so listings omit it."""
 EVIDENCE = "restore-evidence" + SUFFIX
 """The record of the restore tests and the proofs. It is only a manifest too."""
+KIT_RECORD = "kit-record" + SUFFIX
+"""The record of the cluster that the recovery kit describes. It is only a manifest too."""
 
 MAX_NAME_BYTES = 200
 """Maximum length of a snapshot name in bytes.

@@ -36,7 +36,7 @@ _PUBLIC_MARKS = ("key_generation", "root_key_mark", "recovery_key_mark")
 """Hashes of encrypted keys in the passport. They show only that a key has changed."""
 
 _CHUNK = 2**20
-_NOT_A_SNAPSHOT = re.compile(r"recovery-lock-.*|(last-proof|restore-evidence)\.snap|.*\.restore-test\.snap")
+_NOT_A_SNAPSHOT = re.compile(r"recovery-lock-.*|(last-proof|restore-evidence|kit-record)\.snap|.*\.restore-test\.snap")
 """Names whose manifests are not encrypted. The store must not pass an old snapshot off under such a name."""
 
 

@@ -120,6 +120,18 @@ groups:
             snapshot. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-escrow-outdated.md
 
+      - alert: VaultKitOutdated
+        expr: vault_snapshot_kit_outdated == 1
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The recovery kit of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} is outdated.
+          description: >-
+            The version or the nodes have changed since the kit was written. Run protect_vault. The details are in the journal of
+            custodes-snapshot.service on {{ $labels.instance }}.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-kit-outdated.md
+
       - alert: VaultRestoreTestFailed
         expr: vault_snapshot_restore_result{result="passed"} == 0
         keep_firing_for: 1m

@@ -30,6 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fa
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fixes import Fixes
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.kit_record import describe_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import PROOF, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_deadlines import (
@@ -559,3 +560,28 @@ def test_the_fix_for_an_old_site_keeps_the_active_one():
     (finding,) = assess(standby=Standby("A", True, rivals=["a1"]))["findings"]
     assert (finding["id"], finding["fix"].rpartition(".")[2]) == ("old_site_running", "fail_over_vault")
     assert assess(standby=Standby("B", True, rivals=["b1"], is_recorded=False))["findings"][0]["fix"] == ""
+
+
+@pytest.mark.parametrize(
+    ("kit", "answer", "checked"),
+    [
+        (None, "unknown", []),
+        (DENIED, "unknown", [False]),
+        (describe_kit("other", ["2.6.0"], {}, "", True), "unknown", []),
+        (describe_kit("id", ["2.7.0"], {}, "", True), "yes", []),
+        (describe_kit("id", ["2.7.0"], {"d": "d:8201"}, "", True), "yes", [True]),
+        (describe_kit("id", ["2.7.0"], {}, "", False), "needs_vault_binary", []),
+        (describe_kit("id", ["2.6.0"], {}, "", True), "needs_vault_binary", [True]),
+        (describe_kit("id", ["2.7.0"], {}, "a is in a container", False), "no", []),
+    ],
+)
+def test_the_record_of_the_kit_changes_no_verdict(kit, answer, checked):
+    result, lost = assess(store(kit=kit)), row("cluster_lost", stores=store(kit=kit))
+    assert (result["kit_rebuilds"], lost["verdict"]) == (answer, "survives")
+    assert ("a is in a container" in lost["why"]) == (answer == "no")
+    assert [one["checked"] for one in result["findings"] if one["id"] == "kit_outdated"] == checked
+
+
+@pytest.mark.parametrize(("login", "playbook"), [(Login(), "protect_vault"), (LOGIN, "assess_vault")])
+def test_without_a_store_only_an_unprotected_cluster_needs_protect_vault(login, playbook):
+    assert playbook in row("cluster_lost", stores=[], login=login)["fix"]

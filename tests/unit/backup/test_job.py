@@ -17,6 +17,10 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.kit_record import (
+    describe_kit,
+    write_kit_record,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
 from lab import archives
 from unit.backup.world import NOW, World
@@ -651,3 +655,15 @@ def test_files_in_an_optional_store_do_not_change_the_date(world: World) -> None
         world.store("b").add(NOW + timedelta(seconds=seconds), none=True)
     destinations = [{"type": "filesystem", "path": "a"}, {"type": "filesystem", "path": "b", "required": False}]
     assert world.run(destinations=destinations).snapshot["taken_at"] == (NOW + timedelta(seconds=5)).isoformat()
+
+
+@pytest.mark.parametrize("min_interval", [0, 7200], ids=["snapshot", "skipped run"])
+@pytest.mark.parametrize(("version", "metric"), [(None, 0), ("0.9.0", 1)])
+def test_reports_an_outdated_kit(world, version, metric, min_interval):
+    first = world.run().snapshot
+    assert world.metric("kit_outdated") is None
+    record = describe_kit(first["cluster_id"], [version or first["vault_version"]], {}, "", True)
+    write_kit_record(world.store("b"), record, 1)
+    world.now += timedelta(hours=1)
+    assert world.run(min_interval=min_interval).ok
+    assert world.metric("kit_outdated") == metric

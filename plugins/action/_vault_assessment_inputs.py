@@ -1,0 +1,111 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the cluster and the stores for assess_vault."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.plugins.action import ActionBase
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import (
+    read_kit,
+    read_kit_without_secrets,
+)
+from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.filter.stores import stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    ConfigError,
+    CustodesError,
+    FileError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import discovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.discovery import Backup
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set, to_plain
+
+SPEC: dict[str, dict[str, Any]] = {"directory": {"type": "str", "required": True}}
+_RECOVERY_STORES = ("vault_recovery_store", "vault_recovery_other_stores")
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    _variables: dict[str, Any]
+    _seen: dict[str, Any]
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        args = self.validate_argument_spec(argument_spec=SPEC)[1]
+        self._variables, self._seen = task_vars or {}, {}
+        try:
+            vault = self._find_cluster()
+            backup = self._find_backup(vault, Path(controller_path(args["directory"])).absolute())
+            escrow = self._read_stores("vault_escrow_stores")
+        except (AnsibleError, CustodesError, OSError, ValueError) as error:
+            return {"changed": False, "problem": hide(str(error), self._seen, [])}
+        return {"changed": False, "problem": "", "vault": vault, "stores": [*backup.stores, *escrow], "rpo": backup.rpo}
+
+    @property
+    def _is_in_kit(self) -> bool:
+        return "vault_kit_url" in self._variables
+
+    def _read(self, name: str) -> Any:
+        self._seen[name] = to_plain(self._templar.template(self._variables.get(name)))
+        return self._seen[name]
+
+    def _read_stores(self, *names: str) -> list[dict[str, Any]]:
+        return [store for name in names for store in stores(self._read(name), name, controller=True)]
+
+    def _read_from_nodes(self, name: str) -> dict[str, Any]:
+        """Return a variable of each node that has it."""
+        hosts = [host for group in GROUPS.values() for host in self._variables["groups"].get(group, ())]
+        values = {host: read_set(self._variables["hostvars"][host], [name]) for host in hosts}
+        return {host: found[name] for host, found in values.items() if found}
+
+    def _find_cluster(self) -> dict[str, Any]:
+        given = controller_connection(self._read("vault_assess_vault") or {}, environment=not self._is_in_kit)
+        if not isinstance(given, dict):
+            raise ConfigError("vault_assess_vault must be a dictionary with the options of the Vault modules.")
+        if not self._is_in_kit:
+            return given
+        kit = {name: self._read(name) for name in (discovery.KIT_CONNECTION, *discovery.KIT_LOGINS)}
+        addresses = list(self._read_from_nodes("vault_api_addr").values())
+        return discovery.connect_from_kit(given, kit, addresses, os.environ)
+
+    def _find_backup(self, vault: Mapping[str, Any], directory: Path) -> Backup:
+        if given := self._read_stores("vault_store"):
+            known = self._read_stores(*_RECOVERY_STORES) if self._is_in_kit else []
+            return Backup([discovery.complete(store, known) for store in given])
+        if of_recovery := self._read_stores(*_RECOVERY_STORES):
+            return Backup(of_recovery, self._read("vault_recovery_rpo"))
+        inspections = self._read_from_nodes("__assess_agent")
+        hosts = [Host(name, {}, result["host"]) for name, result in inspections.items() if "host" in result]
+        installed = discovery.read_agents(hosts, None if self._task.check_mode else directory)
+        return installed if installed.stores else self._read_kit_directory(vault)
+
+    def _read_kit_directory(self, vault: Mapping[str, Any]) -> Backup:
+        """Return the backup of the kit that protect_vault has written here, if it belongs to the assessed cluster."""
+        path = Path(controller_path(self._read("vault_kit_directory") or "vault-kit"))
+        ambient = {"url": read_variable(os.environ, "ADDR"), "ca_cert": read_variable(os.environ, "CACERT")}
+        cluster_id = discovery.read_cluster_id({**ambient, **vault}) if path.is_dir() else None
+        if not cluster_id:
+            return Backup()
+        try:
+            kit = read_kit_without_secrets(path, cluster_id)
+        except FileError:
+            return Backup()
+        if password := self._read("vault_kit_password"):
+            kit = read_kit(path, VaultCipher(self._templar, str(password)))["variables"]
+        return Backup(stores(kit.get("vault_recovery_store")), kit.get("vault_recovery_rpo"))

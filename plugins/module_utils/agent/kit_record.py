@@ -1,0 +1,79 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``custodes kit-record``: write the record of the recovery kit with the agent's access to the stores."""
+
+from __future__ import annotations
+
+import json
+import sys
+import time
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, TextIO
+
+from ..base.errors import ConfigError, CustodesError, FileError
+from ..base.files import read_regular
+from .config import enable_site_packages, read_config, switch_to_directory_owner
+from .snapshot import CONFIG, FAILED, OK
+
+if TYPE_CHECKING:
+    import argparse
+
+_REQUEST = {"cluster_id": str, "versions": [str], "nodes": {str: str}, "obstacle": str, "has_program": bool}
+_MAX_METRICS_BYTES = 16 * 2**20
+
+
+class RecordKit:
+    """Record in each store which cluster the recovery kit describes. Only the playbooks need this command."""
+
+    name = "kit-record"
+
+    @staticmethod
+    def add_arguments(parser: argparse.ArgumentParser) -> None:
+        """Add this command's options."""
+        parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
+
+    @staticmethod
+    def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
+        """Read the arguments of `describe_kit` as JSON from stdin. Return the exit code. Raises ConfigError."""
+        enable_site_packages()
+        from ..backup.kit_record import describe_kit, write_kit_record  # noqa: PLC0415 - detection runs without hvac
+        from ..backup.settings import Settings  # noqa: PLC0415
+        from ..base.untrusted import DataError, load_json  # noqa: PLC0415
+
+        config = read_config(options.config, environ)
+        switch_to_directory_owner(config.get("state_directory"))
+        try:
+            settings = Settings.from_config(config, environ)
+        except CustodesError as error:
+            raise ConfigError(f"{options.config}: {error}") from error
+        try:
+            record = describe_kit(**load_json(sys.stdin.read(), _REQUEST))
+        except (DataError, TypeError) as error:
+            raise ConfigError(f"Cannot use the standard input: {error}. Nothing was changed.") from error
+        has_changed, problems = False, []
+        for destination in settings.destinations:
+            try:
+                has_changed |= write_kit_record(destination.store, record, time.time())
+            except FileError as error:
+                problems.append(str(error))
+        if settings.metrics_file and not problems:
+            _end_alert(str(settings.metrics_file))
+        out.write(json.dumps({"changed": has_changed, "problems": problems}) + "\n")
+        return FAILED if problems else OK
+
+
+def _end_alert(path: str) -> None:
+    """Remove the verdict on the previous kit from the metrics, because the next backup may be a day away."""
+    from ..base import textfile  # noqa: PLC0415
+
+    with suppress(OSError, FileError):
+        lines = read_regular(path, _MAX_METRICS_BYTES).decode(errors="replace").splitlines(keepends=True)
+        kept = [line for line in lines if not _reports_outdated_kit(line)]
+        if kept != lines:
+            textfile.write(path, "".join(kept))
+
+
+def _reports_outdated_kit(line: str) -> bool:
+    return line.startswith("vault_snapshot_kit_outdated") and line.endswith(" 1\n")

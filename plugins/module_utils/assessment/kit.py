@@ -1,0 +1,63 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Conclude from the record of the recovery kit whether the kit is current, and can rebuild the machines."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from ..backup.kit_record import KitRecord, compare, find_newest
+from ..vault.products import parse_version
+from .estate import UNKNOWN, Estate, Finding
+from .facts import Unknown
+
+YES, NEEDS_BINARY, NO = "yes", "needs_vault_binary", "no"
+
+
+class Rebuild(NamedTuple):
+    """Whether the kit can rebuild the machines. `answer` is YES, NEEDS_BINARY, NO or UNKNOWN."""
+
+    answer: str
+    why: str
+
+
+def judge_rebuild(estate: Estate) -> Rebuild:
+    """Return the answer for the row cluster_lost. It changes no verdict, because an operator can install servers."""
+    record = _find_record(estate)
+    if record is None:
+        return Rebuild(UNKNOWN, "It is not known whether a kit can rebuild the machines. protect_vault records that.")
+    if record.obstacle:
+        return Rebuild(NO, f"The kit cannot rebuild the machines: {record.obstacle.rstrip('.')}.")
+    needs_binary = "The kit can rebuild the machines only with vault_binary, because"
+    if not record.has_program:
+        return Rebuild(NEEDS_BINARY, f"{needs_binary} the program is not in the store.")
+    version = _get_version(estate)
+    if any(parse_version(saved) < parse_version(version) for saved in record.versions):
+        return Rebuild(NEEDS_BINARY, f"{needs_binary} the saved program is older than {version}.")
+    return Rebuild(YES, "The kit can rebuild the machines.")
+
+
+def check_kit(estate: Estate) -> Iterator[Finding]:
+    """Yield the finding kit_outdated. Without today's nodes, compare those of the newest snapshot."""
+    record, keys = _find_record(estate), estate.cluster.keys
+    if record is None:
+        for store in estate.stores:
+            if isinstance(store.kit, Unknown):
+                yield Finding("kit_outdated", f"The recovery kit may be outdated. {store.kit.reason}", checked=False)
+        return
+    passport = estate.snapshots[0].passport if isinstance(keys, Unknown) else keys
+    if difference := compare(record, _get_version(estate), passport["nodes"]):
+        yield Finding("kit_outdated", difference, estate.fixes.protect())
+
+
+def _find_record(estate: Estate) -> KitRecord | None:
+    if not estate.snapshots:
+        return None
+    cluster_id = estate.cluster.id or estate.snapshots[0].manifest.get("cluster_id")
+    return find_newest((store.kit for store in estate.stores), cluster_id)
+
+
+def _get_version(estate: Estate) -> str | None:
+    return estate.cluster.version or estate.snapshots[0].manifest.get("vault_version")

@@ -1,0 +1,108 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find for assess_vault the address, the login and the stores that protect_vault has left in a kit or on a host."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from ..base.errors import CustodesError
+from ..base.files import new_file
+from ..base.paths import make_directory
+from ..vault import auth
+from ..vault.client import VaultClient
+from ..vault.connection import Connection
+from ..vault.health import read_health
+from ..vault.own_objects import RECOVERY, SNAPSHOT
+from ..vault.products import read_variable
+from . import agents, storage
+from .nodes import Host
+from .observation import LOGINS
+from .storage import Options
+
+KIT_CONNECTION = "vault_secrets_vault"
+"""Every kit has the address and the CA of its cluster in this variable."""
+KIT_LOGINS = ("vault_protect_spare_auth", LOGINS[SNAPSHOT], LOGINS[RECOVERY])
+_LOGIN_OPTIONS = ("auth_method", "token", "token_path", "token_file")
+
+
+class Backup(NamedTuple):
+    """The stores of a backup, and its objective as a duration."""
+
+    stores: Sequence[Options] = ()
+    rpo: Any = None
+
+
+def read_cluster_id(options: Mapping[str, Any]) -> str | None:
+    """Return the ID of the cluster at an address, or None if that serves no requests. The request has no token."""
+    with suppress(CustodesError):
+        health = read_health(VaultClient(Connection.from_options({"timeout": 5, **options, "retries": 0})))
+        if health.serving:
+            return health.cluster_id or ""
+    return None
+
+
+def connect_from_kit(
+    given: Options, kit: Mapping[str, Any], addresses: Sequence[str], environ: Mapping[str, str]
+) -> Options:
+    """Return the options of the connection and of the login. Raises VaultConfigError.
+
+    Args:
+        given: the user's options, which win.
+        kit: the variables of the kit.
+        addresses: the API addresses of the kit's nodes. Some of them may have been replaced.
+    """
+    connection = {**kit[KIT_CONNECTION], **given}
+    if not given.get("url") and not connection.get("kubernetes"):
+        urls = dict.fromkeys([connection["url"], *addresses])
+        serving = next((url for url in urls if read_cluster_id({**connection, "url": url}) is not None), None)
+        if not serving and read_variable(environ, "ADDR"):
+            # That may be another cluster, which must not get the kit's logins.
+            return given
+        connection["url"] = serving or connection["url"]
+    return {**_choose_login(given, kit, environ), **connection}
+
+
+def _choose_login(given: Options, kit: Mapping[str, Any], environ: Mapping[str, str]) -> Options:
+    if any(map(given.get, _LOGIN_OPTIONS)) or read_variable(environ, "TOKEN"):
+        return {}
+    spare, of_pods, of_recovery = map(kit.get, KIT_LOGINS)
+    if of_backup := spare or of_pods:
+        return dict(of_backup)
+    # The recovery login cannot read today's keys, so the token in ~/.vault-token probably sees more.
+    return {} if auth.find_token({}, environ) else dict(of_recovery or {})
+
+
+def complete(store: Options, known: Sequence[Options]) -> Options:
+    """Return a store with its known options. The commands in an assessment name a store without its credentials."""
+    if store.get("profile") or not any(map(store.get, ("bucket", "container", "path"))):
+        return store
+    return storage.merge(storage.find_same(store, known) or {}, store)
+
+
+def read_agents(hosts: Sequence[Host], directory: Path | None) -> Backup:
+    """Return the backup of the installed agents. Copy the CA files of its stores to `directory`. Raises FileError."""
+    stores: list[Options] = []
+    rpo = None
+    for host in hosts:
+        rpo = rpo or host.facts["configs"]["snapshot"].get("rpo")
+        for installed in agents.list_installed(host):
+            if not storage.find_same(installed, stores):
+                stores.append(_for_controller(host, installed, directory))
+    return Backup(sorted(stores, key=lambda store: store["type"] == "filesystem"), rpo)
+
+
+def _for_controller(host: Host, installed: Options, directory: Path | None) -> Options:
+    store = storage.for_controller(agents.resolve(host, installed))
+    certificates = host.facts["files"].get(installed.get("ca_cert", ""))
+    if certificates and directory:
+        make_directory(directory)
+        store["ca_cert"] = str(directory / f"vault-assessment-{storage.get_short_name(store)}-ca.pem")
+        with new_file(store["ca_cert"]) as file:
+            file.write(base64.b64decode(certificates["content"]))
+    return store
