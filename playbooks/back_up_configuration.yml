@@ -45,10 +45,18 @@
         msg: "Cannot save the configuration: set vault_store. Nothing was stored."
       when: vault_recovery_store | default(vault_store, true) | default({}, true) | length == 0
 
-    # A task with run_once already fails all hosts. any_errors_fatal would fail them twice, and they would skip `always`.
     - name: Pack, encrypt and store the files
       check_mode: false
       block:
+        - name: Create a private directory on the controller
+          ansible.builtin.tempfile:
+            state: directory
+          delegate_to: localhost
+          become: false
+          run_once: true # noqa: run-once[task]
+          changed_when: false
+          register: __configuration_local
+
         - name: Create a private directory on the host
           ansible.builtin.tempfile:
             state: directory
@@ -68,16 +76,6 @@
           vars:
             __configuration_is_node: "{{ 'vault' in group_names or 'vault_site_b' in group_names }}"
           when: __configuration_archive.files | select('search', '[.]hcl$|^/etc/(vault[.]d|openbao)/' if __configuration_is_node else '') | list | length == 0
-
-        - name: Create a private directory on the controller
-          ansible.builtin.tempfile:
-            state: directory
-          delegate_to: localhost
-          become: false
-          run_once: true # noqa: run-once[task]
-          any_errors_fatal: false
-          changed_when: false
-          register: __configuration_local
 
         - name: Copy the archive to the controller
           ansible.builtin.fetch:
@@ -106,8 +104,8 @@
           check_mode: "{{ ansible_check_mode }}"
           delegate_to: localhost
           become: false
-          run_once: true # noqa: run-once[task]
-          any_errors_fatal: false
+          # After a failure of a task with run_once, the other hosts would skip `always`.
+          when: inventory_hostname == ansible_play_batch[0]
           vars:
             ansible_python_interpreter: "{{ ansible_playbook_python }}"
           register: __configuration_stored
@@ -116,7 +114,6 @@
           ansible.builtin.debug:
             msg: "{{ __configuration_stored.copies + __configuration_stored.problems }}"
           run_once: true # noqa: run-once[task]
-          any_errors_fatal: false
 
       always:
         # This comes first, because a host may have become unreachable.

@@ -224,7 +224,7 @@ def put_object(
     action: str,
     body: BytesIO,
     attributes: Mapping[str, Any],
-    amend: Amend | None,
+    amend: Amend | None = None,
     *,
     replace: bool = False,
 ) -> UploadedObject:
