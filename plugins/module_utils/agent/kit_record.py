@@ -43,6 +43,7 @@ class RecordKit:
         from ..base.untrusted import DataError, load_json  # noqa: PLC0415
 
         config = read_config(options.config, environ)
+        config.pop("heartbeat", None)
         switch_to_directory_owner(config.get("state_directory"))
         try:
             settings = Settings.from_config(config, environ)

@@ -65,7 +65,7 @@ def test_a_damaged_record_is_replaced_once_and_a_newer_format_stays(tmp_path):
 def test_the_agent_writes_the_record_and_ends_the_alert(tmp_path, monkeypatch):
     file, prom, store = tmp_path / "snapshot.json", tmp_path / "a.prom", str(tmp_path / "store")
     paths = {"destinations": [store], "state_directory": str(tmp_path), "metrics_file": str(prom)}
-    file.write_text(json.dumps({"vault": {"url": f"https://{CLOSED}"}, **paths}))
+    file.write_text(json.dumps({"vault": {"url": f"https://{CLOSED}"}, "heartbeat": {}, **paths}))
     prom.write_text(metrics.render("success", {"kit_outdated": True, "index": 1}, []))
     for has_changed in (True, False):
         monkeypatch.setattr("sys.stdin", io.StringIO(json.dumps(KIT)))
