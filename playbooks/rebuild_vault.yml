@@ -161,25 +161,11 @@
     - name: Install the plugins and Vault
       when: not __rebuild_files.results[0].stat.exists and not ansible_check_mode
       block:
-        - name: Create the plugin directories
-          custodes.security_dr.safe_directory:
-            path: "{{ item }}"
-            owner: root
-            group: root
-            mode: "0755"
-          loop: "{{ __rebuild_plugins | map(attribute='dest') | map('dirname') | unique | sort }}"
-
         - name: Copy the plugins
-          ansible.builtin.copy:
-            src: "{{ __rebuild_plugin.src }}"
-            dest: "{{ __rebuild_plugin.dest }}"
-            owner: root
-            group: root
-            mode: "0755"
-          loop: "{{ __rebuild_plugins }}"
-          loop_control:
-            loop_var: __rebuild_plugin
-          diff: false
+          custodes.security_dr._vault_server_step:
+            step: copy_plugins
+            options:
+              plugins: "{{ __rebuild_plugins }}"
 
         - name: Install, configure and start Vault
           ansible.builtin.include_role:

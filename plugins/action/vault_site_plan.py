@@ -48,7 +48,7 @@ def _read_host(name: str, site: str, variables: Mapping[str, Any]) -> Host:
         site,
         url=server_address(variables.get("vault_api_addr") or ""),
         tls_name=str(variables.get("vault_server_tls_name") or ""),
-        product=str(variables.get("vault_server_product") or variables.get("vault_product") or ""),
+        product=str(variables.get("vault_server_product") or variables.get("vault_product") or "").lower(),
         seal=str(variables.get("vault_server_seal_type") or "shamir"),
         protected=boolean(variables.get("vault_server_protect_data", True), strict=False),
     )

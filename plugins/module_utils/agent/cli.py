@@ -19,6 +19,7 @@ from .dead_letters import DeadLetters
 from .detect import Detect
 from .kit_record import RecordKit
 from .restore_test import RestoreTest
+from .server_files import ServerFiles
 from .standby import HostSnapshot, Standby
 from .watchdog import Watchdog
 
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
 EXIT_USAGE = 2
 
 
-COMMANDS = (Canary, DeadLetters, Detect, RecordKit, RestoreTest, HostSnapshot, Standby, Watchdog)
+COMMANDS = (Canary, DeadLetters, Detect, RecordKit, RestoreTest, ServerFiles, HostSnapshot, Standby, Watchdog)
 
 
 def main(

@@ -55,10 +55,15 @@ class Escrow(NamedTuple):
 
 def locate_escrow(options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options of a store's folder for escrow snapshots."""
+    return locate_folder(options, ESCROW_FOLDER)
+
+
+def locate_folder(options: Mapping[str, Any], folder: str) -> dict[str, Any]:
+    """Return the options of a folder in a store."""
     if options["type"] == "filesystem":
-        return {**options, "path": os.path.join(options["path"], ESCROW_FOLDER)}
+        return {**options, "path": os.path.join(options["path"], folder)}
     prefix = (options.get("prefix") or "").strip("/")
-    return {**options, "prefix": f"{prefix}/{ESCROW_FOLDER}".lstrip("/")}
+    return {**options, "prefix": f"{prefix}/{folder}".lstrip("/")}
 
 
 def list_escrows(store: Store, now: datetime) -> list[Escrow]:

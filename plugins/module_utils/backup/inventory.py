@@ -13,7 +13,14 @@ from datetime import datetime, timedelta
 from ..base.errors import FileError, RefusedError
 from ..base.text import escape_line
 from ..snapshot.manifest import is_manifest
-from ..snapshot.names import ESCROW_FOLDER, UNKNOWN_TIME, cluster_in_name, estimate_time, is_snapshot_name
+from ..snapshot.names import (
+    ESCROW_FOLDER,
+    SERVER_FILES_FOLDER,
+    UNKNOWN_TIME,
+    cluster_in_name,
+    estimate_time,
+    is_snapshot_name,
+)
 from ..stores.base import MAX_NAME_BYTES, Listing, Store, is_readable_name
 from .catalog import MAX_COMPARED, Copy, date_by_header, isolate_store, list_copies, may_affect_one_item, order
 
@@ -161,7 +168,7 @@ def _describe(store: Store, listing: Listing, unknown: Sequence[str]) -> Iterato
     ]
     # The escrow snapshots matter only if there is no other snapshot.
     expected = [f"{ESCROW_FOLDER}/"] if listing.sizes else []
-    folders = [name for name in listing.folders if name not in expected]
+    folders = [name for name in listing.folders if name not in (*expected, f"{SERVER_FILES_FOLDER}/")]
     for names, reason in (
         (folders, "folders that are not named by a date, and may belong to another cluster"),
         (files, "files that are not named like a snapshot (.snap or .snapshot, with or without .gz)"),

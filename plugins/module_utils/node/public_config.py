@@ -1,24 +1,31 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A server's configuration without its secrets, so that another machine can try it with another program."""
+"""Decide which parts of a server's configuration, environment and unit may leave its node."""
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import TypedDict
 
 from ..formats import hcl
 from ..formats.hcl_tokens import Scalar
 from ..vault.configuration import SEAL_KEYWORDS, Configuration
-from ..vault.seal import PUBLIC_OPTIONS
+from ..vault.seal import PUBLIC_OPTIONS, PUBLIC_VARIABLES
 from .server_process import ServerProcess
+from .server_seal import PATH_OPTIONS
+from .server_texts import Keys, map_options
 
 WITHHELD = "withheld"
 """Replaces a value that may be secret."""
 
-_SEAL_OPTIONS = (*PUBLIC_OPTIONS, "type", "name", "priority", "purpose")
+_SEAL_OPTIONS = (
+    *(*PUBLIC_OPTIONS, "type", "name", "priority", "purpose", "role_arn", "role_session_name", "shared_creds_profile"),
+    *("lib", "slot", "token_label", "key_label", "hmac_key_label", "mechanism", "key_id", "key_id_prefix"),
+    *("crypto_endpoint", "management_endpoint"),
+)
 _SECRET_NAME = re.compile(
     r"secret|passw|passphrase|credential|(?:token|keys?|ur[il]|connection_string)$|token.id$|"
     r"^(?:pin|pwd|env|args|headers|auto_join|auth_info|license)$"
@@ -26,9 +33,20 @@ _SECRET_NAME = re.compile(
 _SECRET_VALUE = re.compile(r"@|-----BEGIN|\b(?:hv)?[sbr]\.[\w-]{20}")
 _SWITCHES = ("", "true", "false", "0", "1")
 _VARIABLE = re.compile(r"\w+_(?:(?:API|CLUSTER|REDIRECT)_ADDR|RAFT_(?:PATH|NODE_ID)|LOG_(?:LEVEL|FORMAT)|EXPERIMENTS)")
-
-Keys = tuple[str, ...]
-"""The keys and labels that lead to a value, in lowercase."""
+_HARMLESS_VARIABLE = re.compile(
+    r"GO(?:MAXPROCS|GC|MEMLIMIT|DEBUG|TRACEBACK)|HOME|PATH|USER|TZ|TMPDIR|LANG|LC_[A-Z]+|(?i:(?:https?|no|all)_proxy)|"
+    r"AWS_(?:(?:DEFAULT_)?REGION|PROFILE|ROLE_(?:ARN|SESSION_NAME)|EC2_METADATA_DISABLED|STS_REGIONAL_ENDPOINTS)|"
+    r"AWS_(?:SDK_LOAD_CONFIG|USE_FIPS_ENDPOINT|MAX_ATTEMPTS|RETRY_MODE)|DBUS_SESSION_BUS_ADDRESS|"
+    r"(?:VAULT|BAO)_(?:SEAL_TYPE|CLUSTER_INTERFACE|CLIENT_TIMEOUT|MAX_RETRIES)"
+)
+_SECRET_DIRECTIVE = re.compile(r"^SetCredential|^StandardInput(?:Text|Data)|^LogExtraFields|Passw|Secret|Token|Key$")
+_PUBLIC_FLAG = re.compile(r"(?<!\S)--?(?:config|log-[a-z-]+|experiment|signal)[= ]+[\w./%${}-]+")
+_PUBLIC_ARGUMENT = re.compile(r"(?:chmod(?: -R)?|umask|ulimit -[a-z]|sleep| -m) [0-9]+\b|cap_ipc_lock=|2>&1")
+_PUBLIC_WORD = re.compile(
+    r"\$\{?[\w@*]+\}?|\$|--?[a-z]{0,4}|--[a-z-]+|-?(?:SIG)?(?:HUP|INT|TERM)|\+ep|\+a|"
+    r"[A-Z][A-Z_]*=|[.\[\]]|vault|bao|openbao|root|server|exec|export|set|pipefail|source|cd|umask|ulimit|unlimited|"
+    r"if|then|else|fi|test|true|cat|env|sh|bash|kill|mkdir|chown|chmod|touch|install|rm|sleep|setcap|hostname"
+)
 
 
 class PublicConfig(TypedDict):
@@ -45,23 +63,55 @@ def make_public(config: Configuration, server: ServerProcess) -> PublicConfig:
     for file in config.files:
         # The requests that initialize a new OpenBao have arbitrary secrets, and an existing cluster ignores them.
         items = [item for item in file.body.items if item.keys[0].lower() != "initialize"]
-        files.append("".join(hcl.format_item(map_values(item, _withhold)) for item in items))
-    environment = {name: value for name, value in server.environment.items() if _is_public_variable(name, value)}
+        files.append("".join(map(hcl.format_item, map_options(items, _withhold))))
+    environment = {name: value for name, value in server.environment.items() if _is_server_setting(name, value)}
     return {"files": files, "environment": environment, "flags": list(_iter_flags(server.arguments))}
 
 
-def map_values(item: hcl.Item, convert: Callable[[Keys, Scalar], Scalar], parents: Keys = ()) -> hcl.Item:
-    """Return an item with converted values. It keeps every key, also a repeated one."""
-    keys = (*parents, *map(str.lower, item.keys))
+def is_public_option(keys: Keys, value: Scalar) -> bool:
+    """Return whether a saved server may have this value of its configuration. A reference to a secret is public."""
+    text = str(value)
+    is_path = keys[-1] in PATH_OPTIONS or keys[-1].endswith("_file")
+    if re.fullmatch(r"(?:env|file)://[\w./-]+", text) or (is_path and _is_path(text)):
+        return True
+    # The labels in ``plugin "secret" "aws"`` are not the names of options.
+    has_labels = keys[0] in ("plugin", "audit") and len(keys) > 3
+    return _withhold((keys[0], *keys[3:]) if has_labels else keys, value) == value
 
-    def visit(node: hcl.Node) -> hcl.Node:
-        if isinstance(node, hcl.Literal):
-            return node._replace(value=convert(keys, node.value))
-        if isinstance(node, hcl.Array):
-            return node._replace(values=list(map(visit, node.values)))
-        return node._replace(items=[map_values(child, convert, keys) for child in node.items])
 
-    return item._replace(value=visit(item.value))
+def is_public_variable(name: str, value: str) -> bool:
+    """Return whether a variable is known to be harmless."""
+    if _SECRET_VALUE.search(value):
+        return False
+    has_only_flags = not _PUBLIC_FLAG.sub("", value).strip()
+    names_file = _is_path(value) and (os.path.exists(value) or value.startswith("%"))
+    is_known = name in PUBLIC_VARIABLES or bool(_HARMLESS_VARIABLE.fullmatch(name))
+    return has_only_flags or names_file or is_known or _is_server_setting(name, value)
+
+
+def is_public_directive(name: str, value: str, known_words: Sequence[str]) -> bool:
+    """Return whether a setting of a unit, other than ``Environment``, is harmless."""
+    if name.startswith("Exec"):
+        return is_public_command(value.lstrip("@-:+!"), known_words)
+    # In a unit, an at sign also marks an instance or a group of system calls.
+    text = value if "://" in value else value.replace("@", "")
+    return not _SECRET_DIRECTIVE.search(name) and not _SECRET_VALUE.search(text)
+
+
+def is_public_command(line: str, known_words: Sequence[str]) -> bool:
+    """Return whether each word of a command is a path, a reference to a variable, or known to be harmless."""
+    text = _PUBLIC_FLAG.sub("", re.sub("[\"']", "", line))
+    text = _PUBLIC_ARGUMENT.sub("", text)
+    if re.search(r"=[^$/]", text):
+        return False
+    words = re.findall(r"[^\s;&|()<>:=]+=?", text)
+    return all(word in known_words or _PUBLIC_WORD.fullmatch(word) or _is_path(word) for word in words)
+
+
+def _is_path(text: str) -> bool:
+    # A secret in base64 can begin with a slash too.
+    match = re.fullmatch(r"(/[\w.-]+|%[a-zA-Z])(?:/[\w.%/-]*)?", text)
+    return match is not None and (text.startswith("%") or os.path.isdir(match[1]))
 
 
 def _withhold(keys: Keys, value: Scalar) -> Scalar:
@@ -72,7 +122,7 @@ def _withhold(keys: Keys, value: Scalar) -> Scalar:
     return WITHHELD if has_secret_name or _SECRET_VALUE.search(str(value)) else value
 
 
-def _is_public_variable(name: str, value: str) -> bool:
+def _is_server_setting(name: str, value: str) -> bool:
     if not name.startswith(("VAULT_", "BAO_")) or _SECRET_VALUE.search(value):
         return False
     return value.lower() in _SWITCHES or bool(_VARIABLE.fullmatch(name))

@@ -83,10 +83,10 @@ def list_ports(server: ServerProcess) -> list[int]:
     for handle in Path("/proc", str(server.pid), "fd").iterdir():
         with suppress(OSError):
             sockets.add(str(handle.readlink()))
-    return [port for name, port in _list_listeners().items() if name in sockets]
+    return [port for name, port in list_listeners().items() if name in sockets]
 
 
-def _list_listeners() -> dict[str, int]:
+def list_listeners() -> dict[str, int]:
     """Return the port of each listening TCP socket, by the target of its link in /proc/PID/fd."""
     rows = [line.split() for table in Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
     return {f"socket:[{row[9]}]": int(row[1].rpartition(":")[2], 16) for row in rows if row[3] == "0A"}
@@ -205,7 +205,7 @@ def _is_trusted(pid: int) -> bool:
 
 def _find_listener(port: int) -> int | None:
     """Return the ID of the process that listens on the port. Return None unless exactly one process does."""
-    sockets = {name for name, own in _list_listeners().items() if own == port}
+    sockets = {name for name, own in list_listeners().items() if own == port}
     pids = set()
     for process in Path("/proc").iterdir():
         with suppress(OSError):

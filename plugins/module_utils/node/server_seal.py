@@ -14,8 +14,8 @@ from ..vault.configuration import Configuration
 from ..vault.seal import Seal
 from .server_process import ServerProcess
 
-_AWS_FILES = {"AWS_SHARED_CREDENTIALS_FILE": ".aws/credentials", "AWS_CONFIG_FILE": ".aws/config"}
-_PATH_OPTIONS = (
+AWS_FILES = {"AWS_SHARED_CREDENTIALS_FILE": ".aws/credentials", "AWS_CONFIG_FILE": ".aws/config"}
+PATH_OPTIONS = (
     *("tls_ca_cert", "tls_ca_cert_dir", "tls_client_cert", "tls_client_key"),
     *("credentials", "cert_path", "shared_creds_filename", "web_identity_token_file"),
 )
@@ -29,7 +29,7 @@ def get_program(server: ServerProcess) -> str:
 def read_seals(server: ServerProcess, config: Configuration) -> dict[str, Seal]:
     """Return each seal of the configuration and of the environment by its type, the one in use first."""
     # The AWS SDK looks into the home directory, and another node has another one.
-    paths = {name: os.path.join(server.environment.get("HOME", "/"), file) for name, file in _AWS_FILES.items()}
+    paths = {name: os.path.join(server.environment.get("HOME", "/"), file) for name, file in AWS_FILES.items()}
     environment = {name: path for name, path in paths.items() if os.path.isfile(path)}
     environment.update(server.environment)
     seals: dict[str, Seal] = {}
@@ -45,7 +45,7 @@ def _make_absolute(option: str, value: Any, directory: str) -> Any:
     path = os.path.join(directory, text.removeprefix("file://"))
     if text.startswith("file://"):
         return f"file://{path}"
-    return path if option in _PATH_OPTIONS and text and os.path.exists(path) else value
+    return path if option in PATH_OPTIONS and text and os.path.exists(path) else value
 
 
 def read_plugin_config(server: ServerProcess, config: Configuration) -> str:

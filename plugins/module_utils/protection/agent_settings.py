@@ -181,7 +181,7 @@ def list_defaults(variables: Mapping[str, Any], installed: Deployed) -> Options:
     if not plan.config:
         directory["retention"] = {"max_age_days": 30, "min_count": 7}
     common_store = None if _keeps_directory(variables, installed) else variables.get("vault_store")
-    ca_directory = "/etc/openbao" if variables.get("vault_product") == "openbao" else "/etc/vault.d"
+    ca_directory = "/etc/openbao" if str(variables.get("vault_product")).lower() == "openbao" else "/etc/vault.d"
     scheduled = ("read_back_every", "first_byte_timeout", "on_calendar", "randomized_delay", "timeout")
     defaults: Options = {
         **dict.fromkeys(("name", "seal_key_id", "recovery_role"), ""),

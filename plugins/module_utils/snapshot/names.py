@@ -13,6 +13,8 @@ SUFFIX = ".snap"
 ESCROW_FOLDER = "escrow"
 """The folder of a store in which the backup, the recovery and the assessment find escrow snapshots."""
 
+SERVER_FILES_FOLDER = "server-files"
+
 UNKNOWN_TIME = datetime.fromtimestamp(0, timezone.utc)
 """The time of a snapshot whose age is unknown. It sorts before every real time, and `format_taken_at` hides it."""
 

@@ -72,6 +72,12 @@ _FALLBACKS = {
     },
 }
 """The variables that count if an option is not set."""
+PUBLIC_VARIABLES = {
+    variable
+    for options in (*_OVERRIDES.values(), *_FALLBACKS.values())
+    for option in PUBLIC_OPTIONS
+    for variable in options.get(option, "").split()
+}
 _CREDENTIALS = {
     "awskms": "access_key shared_creds_filename web_identity_token_file AWS_ACCESS_KEY_ID AWS_SHARED_CREDENTIALS_FILE "
     "AWS_WEB_IDENTITY_TOKEN_FILE",

@@ -49,7 +49,7 @@ dr_drill_receiver: {}
 dr_drill_vault_hosts: "{{ groups['vault_dr'] | default([]) }}"
 dr_drill_vault_unreachable: []
 dr_drill_vault_objective: 300
-dr_drill_vault_data_path: /opt/{{ hostvars[dr_drill_vault_hosts | first | default('localhost')].vault_product | default('vault') }}/data
+dr_drill_vault_data_path: /opt/{{ hostvars[dr_drill_vault_hosts | first | default('localhost')].vault_product | default('vault') | lower }}/data
 
 dr_drill_logs_fault: {}
 dr_drill_logs_hosts: []

@@ -3,7 +3,7 @@
 - name: Delete the data of a drill from the DR cluster
   ignore_unreachable: true
   vars:
-    __dr_drill_service: "{{ hostvars[item].vault_product | default('vault') }}"
+    __dr_drill_service: "{{ hostvars[item].vault_product | default('vault') | lower }}"
     # The units of the packages allow three starts in 60 seconds.
     __dr_drill_default_start: "systemctl reset-failed {{ __dr_drill_service }}; systemctl start {{ __dr_drill_service }}"
     __dr_drill_start: "{{ hostvars[item].vault_recovery_start_command | default(__dr_drill_default_start) }}"

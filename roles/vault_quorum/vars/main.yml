@@ -48,5 +48,5 @@ __vault_quorum_host:
   log_command: "{{ hostvars[item.host].vault_recovery_log_command | default(vault_recovery_log_command) | default('') }}"
   service: "{{ hostvars[item.host].vault_recovery_service | default(vault_recovery_service) | default(__vault_quorum_product) }}"
   lock_path: "{{ hostvars[item.host].vault_recovery_lock_path | default(__vault_quorum_lock_path) }}"
-__vault_quorum_product: "{{ hostvars[item.host].vault_product | default(vault_product) | default('vault') }}"
+__vault_quorum_product: "{{ hostvars[item.host].vault_product | default(vault_product) | default('vault') | lower }}"
 __vault_quorum_lock_path: "{{ vault_recovery_lock_path | default('/run/vault-recovery.lock') }}"

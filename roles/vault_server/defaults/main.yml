@@ -1,6 +1,6 @@
 ---
 # `vault` or `openbao`. Instead of this option, set vault_product in the inventory, because the other playbooks also read vault_product.
-vault_server_product: "{{ vault_product | default(__vault_server_site.product) | default('vault') }}"
+vault_server_product: "{{ vault_product | default(__vault_server_site.product) | default('vault') | lower }}"
 
 # Inventory group of the cluster's nodes. Each host needs vault_api_addr.
 vault_server_group: vault
@@ -20,14 +20,14 @@ vault_server_checksum: ""
 vault_server_releases_directory: "{{ '/opt/vault/releases' if __vault_server_keeps_releases else '/usr/local/lib/' ~ vault_server_product ~ '-releases' }}"
 
 vault_server_user: "{{ vault_server_product }}"
-vault_server_service: "{{ vault_server_product }}"
+vault_server_service: "{{ vault_recovery_service | default(vault_server_product, true) | regex_replace('[.]service$', '') }}"
 vault_server_config_directory: "{{ __vault_server_traits.config_directory }}"
 # The default follows vault_recovery_data_path, because the recovery playbook checks the free space in that directory.
 vault_server_data_path: "{{ vault_recovery_data_path | default('/opt/' ~ vault_server_product ~ '/data') }}"
 vault_server_log_directory: /var/log/{{ vault_server_product }}
 
 vault_server_cluster_name: ""
-vault_server_node_id: "{{ inventory_hostname }}"
+vault_server_node_id: "{{ vault_quorum_node_id | default(inventory_hostname, true) }}"
 # By default, Vault listens on all IPv4 addresses, or on all addresses if vault_api_addr is an IPv6 address.
 vault_server_listen_address: "{{ '[::]' if '[' in vault_api_addr else '0.0.0.0' }}:8200"
 vault_server_cluster_listen_address: "{{ '[::]' if '[' in vault_api_addr else '0.0.0.0' }}:8201"

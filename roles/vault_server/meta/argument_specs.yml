@@ -91,7 +91,7 @@ argument_specs:
         type: str
       vault_server_service:
         description:
-          - Name of the systemd unit. The default is V(vault) or V(openbao).
+          - Name of the systemd unit. The default is C(vault_recovery_service), or else V(vault) or V(openbao).
           - If you use a different name, also set C(vault_recovery_stop_command) and C(vault_recovery_start_command).
         type: str
       vault_server_config_directory:
@@ -107,7 +107,7 @@ argument_specs:
         type: path
       vault_server_node_id:
         description: >-
-          Raft node ID. The default is C(inventory_hostname). The role refuses to change the ID of a node that already
+          Raft node ID. The default is C(vault_quorum_node_id), or else C(inventory_hostname). The role refuses to change the ID of a node that already
           holds data.
         type: str
       vault_server_listen_address:

@@ -1,11 +1,13 @@
 ---
 - name: Create the user that runs Vault
-  ansible.builtin.user:
-    name: "{{ vault_server_user }}"
-    system: true
-    home: "{{ vault_server_config_directory }}"
-    create_home: false
-    shell: /usr/sbin/nologin
+  custodes.security_dr._vault_server_host:
+    step: apply
+    job:
+      account:
+        name: "{{ vault_server_user }}"
+        groups: ["{{ vault_server_user }}"]
+        home: "{{ vault_server_config_directory }}"
+        shell: /usr/sbin/nologin
 
 # Vault validates the new configuration in a temporary directory, even in check mode. This does not affect the running
 # node.
@@ -41,19 +43,18 @@
     started_file: "{{ __vault_server_started_file }}"
   register: __vault_server_written
 
-- name: Create the directory for the record of the options
-  custodes.security_dr.safe_directory:
-    path: /etc/custodes
-    owner: root
-    group: root
-    mode: "0755"
-  when: not ansible_check_mode
-
 - name: Record the options for a rebuild
-  custodes.security_dr.safe_file:
-    path: /etc/custodes/vault-server.json
-    content: "{{ __vault_server_saved | to_nice_json | b64encode }}"
-    mode: "0600"
+  custodes.security_dr._vault_server_host:
+    step: apply
+    job:
+      entries:
+        - {kind: directory, path: /etc/custodes, owner: root, group: root, mode: "0755"}
+        - kind: secret
+          path: /etc/custodes/vault-server.json
+          content: "{{ __vault_server_saved | to_nice_json | b64encode }}"
+          owner: root
+          group: root
+          mode: "0600"
   # The URL of an archive can contain a secret.
   no_log: true
   when: not ansible_check_mode

@@ -7,7 +7,7 @@ vault_snapshot_name: ""
 # auth_method nor role_id is set, the role creates an AppRole.
 vault_snapshot_vault:
   url: "{{ vault_api_addr | default('') }}"
-  ca_cert: "{{ '/etc/openbao' if vault_product | default('vault') == 'openbao' else '/etc/vault.d' }}/ca.pem"
+  ca_cert: "{{ '/etc/openbao' if vault_product | default('vault') | lower == 'openbao' else '/etc/vault.d' }}/ca.pem"
 # Snapshot stores, in the same format as the `destinations` option of the vault_snapshot_backup module. Without
 # vault_store, the default is /var/backups/vault, which is lost if the host is lost.
 vault_snapshot_destinations: "{{ __vault_snapshot_default_destinations }}"

@@ -14,7 +14,8 @@ from datetime import datetime, timezone
 
 from ...formats import hcl
 from ...formats.hcl_tokens import Scalar
-from ...node.public_config import WITHHELD, Keys, PublicConfig, map_values
+from ...node.public_config import WITHHELD, PublicConfig
+from ...node.server_texts import Keys, map_options
 from ...vault.configuration import SEAL_KEYWORDS, Configuration, Stanza, is_true
 from ...vault.seal import Seal
 from ..certificate import LOOPBACK, loopback_certificate
@@ -62,7 +63,8 @@ class LocalConfig:
 
     def _adapt_file(self, text: str) -> bytes:
         file = Configuration.parse(text, "the node's files").files[0]
-        items = [map_values(item, self._adapt) for item in file.body.items if item.keys[0].lower() not in SEAL_KEYWORDS]
+        without_seal = [item for item in file.body.items if item.keys[0].lower() not in SEAL_KEYWORDS]
+        items = map_options(without_seal, self._adapt)
         for keyword in SEAL_KEYWORDS:
             for stanza in file.list_stanzas(keyword):
                 if stanza.type == self._seal.type and not is_true(stanza.options.get("disabled")):
@@ -74,7 +76,7 @@ class LocalConfig:
     def _complete_seal(self, stanza: Stanza) -> hcl.Item:
         """Return the stanza with the proof's own access to the key."""
         options = self._seal.options
-        item = map_values(stanza.item, lambda keys, value: options.get(keys[-1], value))
+        item = map_options([stanza.item], lambda keys, value: options.get(keys[-1], value))[0]
         kept = [one for one in hcl.walk(item.value) if hcl.decode(one.value) != WITHHELD]
         added = [hcl.Item((name,), hcl.Literal(options[name], 0, 0)) for name in options if name not in stanza.options]
         return item._replace(value=hcl.Body(kept + added, 0, 0))

@@ -1,0 +1,144 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Keep the programs and plugins of the servers in a folder of a store, once for each SHA-256.
+
+A copy is named ``SHA256-NUMBER.snap``, because a store writes only that suffix and never overwrites an object.
+A copy with the next number replaces a damaged one, which may be locked.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from datetime import timedelta
+from pathlib import Path
+from typing import IO, Any
+
+from ..base.errors import CustodesError, ManifestError, StoreError
+from ..base.files import new_file
+from ..base.streams import hash_chunks, iter_chunks, open_large
+from ..snapshot.manifest import FORMAT
+from ..snapshot.names import SERVER_FILES_FOLDER, SUFFIX, UNKNOWN_TIME
+from ..stores import open_store
+from ..stores.base import Store, StoredSnapshot, limit_size
+from ..stores.encrypted import EncryptedStore
+from .escrows import locate_folder
+
+Options = Mapping[str, Any]
+
+
+def upload(
+    options: Options,
+    file: IO[bytes],
+    sha256: str,
+    warn: Callable[[str], None],
+    *,
+    reads_back: bool = False,
+    check_mode: bool = False,
+) -> bool:
+    """Store a file unless the store has it. Return whether it was missing. Raises CustodesError and OSError.
+
+    An existing copy is compared by its size, and with `reads_back` by its content.
+    """
+    folder = locate_folder(options, SERVER_FILES_FOLDER)
+    # A node has no private key, so it checks the encrypted bytes.
+    plain = open_store({**folder, "age_recipients": None, "age_identity": None})
+    recipients = hashlib.sha256(str(sorted(options.get("age_recipients") or ())).encode()).hexdigest()
+    copies = _list_copies(plain, sha256)
+    number = max(copies, default=0)
+    if copies:
+        flaw = _find_flaw(plain, copies[number], recipients, reads_back=reads_back)
+        if not flaw:
+            return False
+        warn(f"{plain.label}/{copies[number].name} {flaw}, so a new copy replaces it.")
+    if check_mode:
+        return True
+    store, name = open_store(folder), f"{sha256}-{number + 1}{SUFFIX}"
+    with suppress(StoreError):
+        store.clean(timedelta(days=1))
+    with store.writer(name) as writer:
+        if hash_chunks(iter_chunks(file), writer.write) != sha256:
+            raise StoreError("The file has changed during this run, and was not stored. Run this again.")
+    if not _is_written(store, name, sha256, file.tell()):
+        raise StoreError(
+            f"The new copy {store.label}/{name} has a wrong checksum. Check the store, and run this again."
+        )
+    for warning in store.check_protection(name):
+        warn(warning)
+    manifest = {"format": FORMAT, "name": name, "size": file.tell(), "sha256": sha256, "recipients": recipients}
+    store.write_manifest(name, manifest)
+    return True
+
+
+def download(stores: Sequence[Options], sha256: str, size: int, directory: Path) -> Path:
+    """Return ``directory/SHA256``, verified against this checksum from the kit. Raises FileError."""
+    path = directory / sha256
+    with suppress(OSError), open_large(str(path)) as file:
+        if hash_chunks(iter_chunks(file)) == sha256:
+            return path
+    problems: list[str] = []
+    for store, name in _iter_sources(stores, sha256, problems):
+        try:
+            _copy(store, name, sha256, size, path)
+        except StoreError as error:
+            problems.append(str(error))
+        else:
+            return path
+    raise StoreError(f"Cannot download the file with the SHA-256 {sha256}. {' '.join(problems) or 'No store has it.'}")
+
+
+def _copy(store: Store, name: str, sha256: str, size: int, path: Path) -> None:
+    with store.reader(name) as chunks, new_file(path, sync=False) as file:
+        if hash_chunks(limit_size(chunks, name, size), file.write) != sha256:
+            raise StoreError(f"{store.label}/{name} does not have the checksum that the kit expects.")
+
+
+def _iter_sources(stores: Sequence[Options], sha256: str, problems: list[str]) -> Iterator[tuple[Store, str]]:
+    for options in stores:
+        try:
+            for store in _iter_versions(open_store(locate_folder(options, SERVER_FILES_FOLDER)), sha256):
+                copies = _list_copies(store, sha256)
+                yield from ((store, copies[number].name) for number in sorted(copies, reverse=True))
+        except CustodesError as error:
+            problems.append(str(error))
+
+
+def _iter_versions(store: Store, sha256: str) -> Iterator[Store]:
+    yield store
+    yield from store.open_earlier(UNKNOWN_TIME, sha256)
+
+
+def _list_copies(store: Store, sha256: str) -> dict[int, StoredSnapshot]:
+    pattern = re.compile(rf"{sha256}-([0-9]+){SUFFIX}")
+    return {int(match[1]): copy for copy in store.list_snapshots() if (match := pattern.fullmatch(copy.name))}
+
+
+def _find_flaw(store: Store, copy: StoredSnapshot, recipients: str, *, reads_back: bool) -> str:
+    manifest: Options = {}
+    with suppress(ManifestError):
+        manifest = store.read_manifest(copy.name) or {}
+    if not manifest:
+        return "has no valid manifest"
+    if manifest.get("recipients") != recipients:
+        return "was stored with other age keys"
+    if copy.size != manifest.get("stored_size", manifest.get("size")):
+        return "has a wrong size"
+    expected = manifest.get("stored_sha256") or copy.name.partition("-")[0]
+    if reads_back and _read_checksum(store, copy.name, copy.size) != expected:
+        return "has a wrong checksum"
+    return ""
+
+
+def _is_written(store: Store, name: str, sha256: str, size: int) -> bool:
+    if isinstance(store, EncryptedStore):
+        return bool(store.verify_ciphertext(name, read_back=False))
+    matches = store.checksum_matches(name, sha256)
+    return _read_checksum(store, name, size) == sha256 if matches is None else matches
+
+
+def _read_checksum(store: Store, name: str, size: int) -> str:
+    with store.reader(name) as chunks:
+        return hash_chunks(limit_size(chunks, name, size))

@@ -1,0 +1,188 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find out whether this host has a server, and install and start one if it has none."""
+
+from __future__ import annotations
+
+import glob
+import os
+import platform
+import re
+import shutil
+import socket
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from enum import Enum
+from pathlib import Path
+from typing import TypedDict
+
+from ..base.errors import RecoveryError, ServiceError
+from ..base.files import read_own_json, write_json
+from ..base.journal import JOURNAL_LINES
+from ..base.service_paths import Permissions, ensure_directory
+from .listeners import is_loopback
+from .own_addresses import list_own_addresses
+from .saved_server import Footprint, Installation
+from .server_install import Installer, Run, has_checksum, require
+from .server_process import list_listeners
+
+MARKER = "/var/lib/custodes/rebuild.json"
+"""Names the recovery that builds this host. It is written before any other change."""
+UPLOAD_DIRECTORY = "/var/tmp"  # noqa: S108 - each upload has a private directory in it
+START_SECONDS = 120
+
+_USUAL_SERVICES = ("vault", "openbao", "bao")
+_USUAL_DATA_PATHS = ("/opt/vault/data", "/opt/openbao/data")
+_UNIT_DIRECTORIES = ("/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system")
+_COMMAND_LINES = "/proc/[0-9]*/cmdline"
+
+
+class HostState(Enum):
+    """The server of a host. STOPPED is a unit or a configuration without data. BUILDING is this recovery's server."""
+
+    BLANK = "blank"
+    BUILDING = "building"
+    RUNNING = "running"
+    HAS_DATA = "has_data"
+    STOPPED = "stopped"
+
+
+class Survey(TypedDict):
+    """A host before the installation.
+
+    Attributes:
+        state, evidence: the value of a `HostState`, and a clause that names the process or the file of a server.
+        problems: clauses that say why no server can be built here.
+        ip: the host's own address for the name under which others reach it, or "".
+        free_bytes: the least free space for the uploads, the large files and the data.
+        secret_files, large_files: the paths and the checksums of those files that the host has.
+    """
+
+    state: str
+    evidence: str
+    problems: list[str]
+    machine: str
+    hostname: str
+    addresses: list[str]
+    ip: str
+    free_bytes: int
+    secret_files: list[str]
+    large_files: list[str]
+
+
+def survey(footprint: Footprint, recovery_id: str, address: str) -> Survey:
+    """Return the facts, and change nothing. Raises FileError."""
+    state, evidence = _find_state(footprint, recovery_id)
+    addresses = [one for one in list_own_addresses() if not is_loopback(one)]
+    large_files = footprint["large_files"] if state in (HostState.BLANK, HostState.BUILDING) else {}
+    paths = [UPLOAD_DIRECTORY, *footprint["data_paths"], *(path for paths in large_files.values() for path in paths)]
+    return {
+        "state": state.value,
+        "evidence": evidence,
+        "problems": list(_iter_problems(footprint["ports"] if state is HostState.BLANK else [])),
+        "machine": platform.machine(),
+        "hostname": socket.gethostname(),
+        "addresses": addresses,
+        "ip": _choose_ip(address, addresses),
+        "free_bytes": min(map(_read_free_bytes, paths)),
+        "secret_files": list(filter(os.path.isfile, footprint["secret_files"])),
+        "large_files": [sha256 for sha256, own in large_files.items() if all(has_checksum(one, sha256) for one in own)],
+    }
+
+
+def install(installer: Installer, job: Installation, recovery_id: str, uploads: Mapping[str, str]) -> None:
+    """Install a server, or complete the one that this recovery has begun. Raises CustodesError."""
+    state, evidence = _find_state(job["footprint"], recovery_id)
+    if state is HostState.BLANK:
+        if not os.path.isdir(os.path.dirname(MARKER)):
+            ensure_directory(os.path.dirname(MARKER), Permissions(0o755))
+        write_json(MARKER, {"recovery_id": recovery_id})
+    elif state is not HostState.BUILDING:
+        raise RecoveryError(f"Cannot install a server: {evidence}. This host was not changed. Use a blank host.")
+    installer.add_account(job["account"])
+    installer.add_entries(job["entries"], uploads)
+
+
+def start(run: Run, service: str, port: int, sleep: Callable[[float], None] = time.sleep) -> bool:
+    """Enable and start the server, and wait until it listens. Return whether it was stopped. Raises ServiceError."""
+    unit = f"{service}.service"
+    # This also makes systemd read the new files.
+    require(run, "systemctl", "enable", "--", unit)
+    was_stopped = not _is_active(run, unit)
+    output = ""
+    if was_stopped:
+        run(["systemctl", "reset-failed", "--", unit])
+        output = run(["systemctl", "restart", "--", unit])[1]
+    deadline = time.monotonic() + START_SECONDS
+    while _is_active(run, unit) and time.monotonic() < deadline:
+        if port in list_listeners().values():
+            write_json(MARKER, {**read_own_json(MARKER), "has_started": True})
+            return was_stopped
+        sleep(0.1)
+    journal = run(["journalctl", f"--unit={unit}", f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager"])[1]
+    run(["systemctl", "stop", "--", unit])
+    raise ServiceError(
+        f"Cannot start {unit}: it does not listen on port {port}. The server is installed and stopped. Fix the cause, "
+        f"and run this again. Its journal ends with:\n{journal.strip() or output}"
+    )
+
+
+def _is_active(run: Run, unit: str) -> bool:
+    return run(["systemctl", "is-active", "--quiet", "--", unit])[0] == 0
+
+
+def _find_state(footprint: Footprint, recovery_id: str) -> tuple[HostState, str]:
+    marker = read_own_json(MARKER) if os.access(MARKER, os.R_OK) else {}
+    if marker.get("recovery_id") == recovery_id:
+        return HostState.BUILDING, ""
+    if found := _search(_COMMAND_LINES, rb"\A[^\0]*(?:vault|bao)[^\0/]*\0server\0"):
+        return HostState.RUNNING, f"a server runs as process {Path(found[0]).parent.name}"
+    for path in (*footprint["data_paths"], *_USUAL_DATA_PATHS):
+        if any(os.path.exists(f"{path}/{name}") for name in ("vault.db", "raft/raft.db")):
+            return HostState.HAS_DATA, f"{path} has Raft data"
+    if marker and not marker.get("has_started"):
+        # The files are those of an abandoned recovery.
+        return HostState.BLANK, ""
+    files = list(footprint["config_files"])
+    for directory in _UNIT_DIRECTORIES:
+        files += [f"{directory}/{service}.service" for service in (*footprint["services"], *_USUAL_SERVICES)]
+        files += _search(f"{directory}/*.service", rb"(?m)^ExecStart=.*(?:vault|bao) +server\b")
+    if existing := list(filter(os.path.lexists, files)):
+        return HostState.STOPPED, f"{existing[0]} belongs to a stopped server"
+    return HostState.BLANK, ""
+
+
+def _search(files: str, pattern: bytes) -> list[str]:
+    found = []
+    for path in sorted(glob.glob(files)):
+        with suppress(OSError):
+            if re.search(pattern, Path(path).read_bytes()):
+                found.append(path)
+    return found
+
+
+def _iter_problems(ports: list[int]) -> Iterator[str]:
+    if os.geteuid():
+        yield "Ansible does not become root on it"
+    if not os.path.isdir("/run/systemd/system"):
+        yield "it does not use systemd"
+    for port in sorted(set(ports) & set(list_listeners().values())):
+        yield f"another program listens on port {port}"
+
+
+def _choose_ip(address: str, own: list[str]) -> str:
+    with suppress(OSError, UnicodeError):
+        for *_kind, (ip, *_port) in socket.getaddrinfo(address, None):
+            if ip in own:
+                return str(ip)
+    # The address is translated, or the host resolves its own name to loopback.
+    candidates = [ip for ip in own if ":" not in ip] or own
+    return candidates[0] if len(candidates) == 1 else ""
+
+
+def _read_free_bytes(path: str) -> int:
+    while not os.path.exists(path):
+        path = os.path.dirname(path)
+    return shutil.disk_usage(path).free

@@ -1,0 +1,240 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Save a server, rewrite it and install it. The files are real; the process and systemd are simulated."""
+
+from __future__ import annotations
+
+import json
+import os
+import platform
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    FileError,
+    RecoveryError,
+    ServiceError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import (
+    collect_servers,
+    format_servers,
+    read_servers,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.node import blank_host, public_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.saved_server import (
+    describe_footprint,
+    get_program_entry,
+    select,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_capture import Capture
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_install import Installer
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import program
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.rewrite import NewHost, plan_hosts
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.rewrite_secrets import fill_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import (
+    Configuration,
+    parse_environment,
+)
+
+CERTIFICATE = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
+FILES = {
+    "release/vault": "#!/bin/sh\necho Vault v1.21.4\n",
+    "plugins/kms": "#!kms",
+    "plugins/aws": "#!aws",
+    "start.sh": "#!/bin/sh\n# hush\nset -eu\nexport PIN='hush 1'\nexport VAULT_RAFT_NODE_ID=$(hostname)\n"
+    'exec ROOT/vault server -config=ROOT/conf "$@"\n',
+    "conf/main.hcl": """# hush
+        api_addr = "https://192.0.2.1:8200"
+        plugin_directory = "ROOT/plugins"
+        license_path = "ROOT/license"
+        listener "tcp" { address = "192.0.2.1:8200" tls_cert_file = "ROOT/tls/pem" tls_key_file = "ROOT/tls/pem" }
+        listener "tcp" { address = "127.0.0.1:8200" tls_disable = true }
+        seal "awskms" { region = "eu-west-1" secret_key = "hush" shared_creds_filename = "ROOT/aws" }
+        plugin "kms" "awskms" { command = "kms" }
+        plugin "secret" "aws" { command = "aws" }
+        service_registration "consul" { token = "hush" }
+        initialize "users" { request "one" { data = { pw = "hush" } } }
+    """,
+    "conf/raft.json": """{"storage": {"raft": {"path": "ROOT/data", "node_id": "old", "retry_join_as_non_voter": true,
+        "retry_join": [{"auto_join": "provider=aws key=hush"}, {"leader_api_addr": "https://192.0.2.2:8200",
+        "leader_tls_servername": "vault.example", "leader_ca_cert_file": "ROOT/tls/ca"}]}}}""",
+    "unit.service": """[Unit]
+        Requires=consul.service
+        [Service]
+        ; hush
+        Environment=GOGC=300 "OTHER=hush 2" \\
+          VAULT_CLUSTER_ADDR=https://192.0.2.1:8201
+        MISPLACED=hush
+        SetCredential=pin:hush
+        SystemCallFilter=@system-service
+        ExecStart=ROOT/start.sh
+        ExecStartPost=ROOT/vault operator unseal hush
+        ExecReload=/bin/kill --signal HUP $MAINPID
+    """,
+    "env": "#A=hush\nAWS_SECRET_ACCESS_KEY=/hush/x\nhush==\nVAULT_SEAL_TYPE=awskms\nVAULT_ADDR=https://192.0.2.1:8200\n",
+    "tls/pem": f"{CERTIFICATE}-----BEGIN PRIVATE KEY-----\nhush\n",
+    "tls/ca": CERTIFICATE,
+    **dict.fromkeys(("license", "aws", "data/vault.db", "audit/log"), "hush"),
+}
+HOSTS = [NewHost("a", "a.example", "198.51.100.1"), NewHost("b", "2001:db8::2", "2001:db8::2"), NewHost("c", "c")]
+
+
+@pytest.fixture
+def root(tmp_path):
+    return tmp_path / "host"
+
+
+@pytest.fixture
+def saved(root):
+    for name, text in FILES.items():
+        (root / name).parent.mkdir(0o750, parents=True, exist_ok=True)
+        (root / name).write_text(text.replace("ROOT", str(root)))
+        (root / name).chmod(0o755 if text.startswith("#!") else 0o640)
+    (root / "vault").symlink_to("release/vault")
+    arguments = [f"{root}/vault", "server", "-config", f"{root}/conf"]
+    process = ServerProcess(os.getpid(), os.geteuid(), [os.getegid()], arguments, {"HOME": str(root)}, "/")
+    unit = {"Id": ["unit.service"], "FragmentPath": [f"{root}/unit.service"], "EnvironmentFiles": [f"{root}/env"]}
+    return Capture(process, unit, {}).describe(8200, [f"{root}/audit/log", "stdout"])
+
+
+def make_plan(saved, host="a", *, is_seal_lost=False):
+    return plan_hosts({"old-1": saved}, HOSTS, is_seal_lost=is_seal_lost)[host]
+
+
+def read_config(job):
+    return Configuration((entry["path"], entry["content"]) for entry in select(job["entries"], "config"))
+
+
+def join_texts(job):
+    return "".join(entry.get("content", "") for entry in job["entries"])
+
+
+def test_only_the_names_of_secrets_leave_the_node(saved):
+    assert "hush" not in json.dumps(saved)
+    assert {Path(need["name"]).name: need["is_for_seal"] for need in saved["needs"]} == {
+        **dict.fromkeys(("seal.awskms.secret_key", "AWS_SECRET_ACCESS_KEY", "aws"), True),
+        **dict.fromkeys(("OTHER", "PIN", "SetCredential", "ExecStartPost", "license"), False),
+    }
+    assert saved["tls"][0]["old_certificate"] == CERTIFICATE
+
+
+@pytest.mark.parametrize("command", ["/bin/login --pin 1234", "env PIN=root vault server", "vault server -token=/a1b2"])
+def test_a_command_with_an_unknown_value_is_secret(command):
+    assert not public_config.is_public_command(command, [])
+
+
+def test_a_new_node_knows_only_the_new_cluster(saved):
+    job = fill_secrets(make_plan(saved), {})
+    config, texts = read_config(job), join_texts(job)
+    old = ("192.0.2.", "auto_join", "non_voter", "initialize", "service_registration", "Requires", "withheld")
+    assert [word for word in old if word in texts] == []
+    assert (config.api_addr, config.raft_options["node_id"]) == ("https://a.example:8200", "a")
+    assert {join["leader_api_addr"]: join["leader_tls_servername"] for join in config.raft_options["retry_join"]} == {
+        "https://[2001:db8::2]:8200": "vault.example",
+        "https://c:8200": "vault.example",
+    }
+    assert "export VAULT_RAFT_NODE_ID=a\n" in texts
+    assert make_plan(saved)["server"]["names"] == ["a.example", "vault.example"]
+
+
+@pytest.mark.parametrize(
+    ("host", "addresses"), [("a", ["198.51.100.1:8200", "127.0.0.1:8200"]), ("c", ["0.0.0.0:8200"])]
+)
+def test_listeners_move_without_a_conflict(saved, host, addresses):
+    listeners = read_config(make_plan(saved, host)["server"]).list_stanzas("listener")
+    assert [listener.options["address"] for listener in listeners] == addresses
+
+
+def test_a_lost_seal_is_left_out(saved):
+    server = make_plan(saved, is_seal_lost=True)["server"]
+    assert "awskms" not in join_texts(server)
+    assert not any(need["is_for_seal"] for need in server["needs"])
+    assert [Path(entry["path"]).name for entry in select(server["entries"], "large")] == ["vault", "aws"]
+
+
+def test_secrets_are_quoted_for_their_file(saved):
+    secret, plan = 'hush "${x}" \\ 5%', make_plan(saved)
+    job = fill_secrets(plan, dict.fromkeys(("seal.awskms.secret_key", "AWS_SECRET_ACCESS_KEY", "OTHER", "PIN"), secret))
+    assert read_config(job).get_stanza("seal").options == {"region": "eu-west-1", "secret_key": secret}
+    assert parse_environment(select(job["entries"], "environment")[0]["content"])["AWS_SECRET_ACCESS_KEY"] == secret
+    assert r'Environment="OTHER=hush \"${x}\" \\ 5%%"' in join_texts(job)
+    assert f"PIN='{secret}'" in join_texts(job)
+    assert "hush" not in json.dumps(plan)
+
+
+def test_the_program_must_fit_the_snapshot_and_the_host(saved, root):
+    get_program_entry(saved)["machine"] = "x86_64"
+    stored = [get_program_entry(saved)["sha256"]]
+    assert not program.find_program_problem(saved, "x86_64", "1.21.4+ent", stored)
+    for case in (("x86_64", "1.21.10", stored), ("aarch64", "", stored), ("x86_64", "", [])):
+        assert program.find_program_problem(saved, *case)
+    binary = program.read_binary(sys.executable)
+    chosen = program.choose_programs(make_plan(saved), platform.machine(), [], binary)["server"]
+    assert [(one["path"], one["sha256"]) for one in select(chosen["entries"], "large")] == [
+        (saved["program"], binary["sha256"])
+    ]
+    with pytest.raises(RecoveryError, match="sparc"):
+        program.choose_programs(make_plan(saved), "sparc", [], binary)
+    with pytest.raises(RecoveryError):
+        program.read_binary(f"{root}/license")
+
+
+def test_the_kit_reads_only_valid_servers(saved, root):
+    servers = collect_servers({"one": {"server": saved}, "two": {"reason": "container"}})
+    text = format_servers(servers)
+    (root / "servers.json").write_text(text)
+    assert (read_servers(root).servers, read_servers(root).unsaved) == ({"one": saved}, {"two": "container"})
+    for damage in (
+        ('"format": 1', '"format": 2'),
+        ('"sha256": "', '"sha256": "../'),
+        ('"port"', '"p"'),
+        ('"mode"', '"m"'),
+    ):
+        (root / "servers.json").write_text(text.replace(*damage))
+        with pytest.raises(FileError):
+            read_servers(root)
+
+
+def test_installation_needs_a_blank_host_and_resumes(saved, root, tmp_path, monkeypatch):
+    isolated = {"MARKER": f"{tmp_path}/marker", "_COMMAND_LINES": "", "_UNIT_DIRECTORIES": (), "_USUAL_DATA_PATHS": ()}
+    for name, value in isolated.items():
+        monkeypatch.setattr(blank_host, name, value)
+    job = fill_secrets(make_plan(saved), {f"{root}/license": "base64:/wA="})
+    job["entries"] = [entry for entry in job["entries"] if entry["path"].startswith(str(root))]
+    uploads = {one["sha256"]: shutil.copy(one["path"], tmp_path) for one in select(job["entries"], "large")}
+
+    def install(files):
+        installer = Installer(pytest.fail)
+        blank_host.install(installer, job, "id", files)
+        return installer.changes
+
+    with pytest.raises(RecoveryError, match="Raft data"):
+        install(uploads)
+    shutil.rmtree(root / "data")
+    with pytest.raises(RecoveryError, match="stopped"):
+        install(uploads)
+    shutil.rmtree(root)
+    with pytest.raises(FileError, match="SHA-256"):
+        install(dict.fromkeys(uploads, f"{tmp_path}/kms"))
+    assert list((root / "release").iterdir()) == []
+
+    assert install(uploads)
+    assert install({}) == []
+    assert (root / "vault").readlink().read_text() == FILES["release/vault"]
+    assert (root / "license").read_bytes() == b"\xff\0"
+    assert (root / "audit").stat().st_mode & 0o777 == 0o750
+    found = blank_host.survey(describe_footprint([saved]), "id", "127.0.0.1")
+    assert (found["state"], found["secret_files"], found["large_files"]) == (
+        "building",
+        [f"{root}/license"],
+        [*uploads],
+    )
+
+
+def test_a_failed_start_shows_the_journal():
+    with pytest.raises(ServiceError, match="no KMS"):
+        blank_host.start(lambda command: (int("is-active" in command), "no KMS" * ("journalctl" in command)), "v", 8200)
