@@ -22,7 +22,7 @@ drill: setup ## run the quarterly drill on loopback and write its report, with a
 test: setup ## unit, lint, sanity, integration, molecule and failover, side by side; it skips and names what this account cannot run
 	@$(LAYERS)
 
-test-all: setup ## the release check: make test, the long Molecule scenarios, the tests marked extra, docs, logs, sites, and other versions
+test-all: setup ## the release check: make test, the long Molecule scenarios, the tests marked extra, docs, logs, sites, rebuild, and other versions
 	@$(LAYERS) --all
 
 unit: setup ## the quick loop: no real servers, half a minute
@@ -60,6 +60,9 @@ logs: setup ## the log pipeline with real OpenSearch, Elasticsearch and S3, a si
 
 sites: setup ## failover and failback between two sites of three hosts with systemd, on OpenBao and on Vault side by side, which takes root or sudo
 	@$(LAYERS) --parallel sites sites-vault
+
+rebuild: setup ## lose all machines twice, and recover onto blank hosts, on OpenBao and on Vault side by side, which takes root or sudo
+	@$(LAYERS) --parallel rebuild rebuild-vault
 
 compat: setup ## backup, recovery and upgrades on the other versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m compat $(ONLY)
@@ -107,4 +110,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test test-all unit unit-all lint sanity integration molecule failover pki month kubernetes logs sites compat matrix bench docs runbooks pictures dist release format setup lock clean
+.PHONY: help demo drill test test-all unit unit-all lint sanity integration molecule failover pki month kubernetes logs sites rebuild compat matrix bench docs runbooks pictures dist release format setup lock clean

@@ -123,6 +123,8 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "logs": lambda: [[*PYTEST, "--verbose", "--numprocesses=3", "--dist=loadfile", "-rsP", "tests/logs"]],
     "sites": lambda: _sites("not vault"),
     "sites-vault": lambda: _sites("not openbao"),
+    "rebuild": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_openbao.py"]],
+    "rebuild-vault": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_vault.py"]],
     "other-servers": lambda: [[*PYTEST, "--verbose", "tests/compat/test_other_servers.py"]],
     "newest-ansible": lambda: [[PYTHON, "-m", "matrix", "newest"]],
 }
@@ -145,8 +147,8 @@ SERVERS = {
 NEEDS: dict[str, list[Callable[[], str]]] = {
     **{layer: [missing_sandbox] for layer in ("integration", "integration-extra", "drills")},
     **{layer: [missing_sandbox, missing_vault] for layer in ("integration-vault", "integration-extra-vault")},
-    **{layer: [missing_hosts] for layer in ("failover", "molecule", "molecule-alerts", "sites")},
-    **{layer: [missing_hosts, missing_vault] for layer in ("molecule-vault", "sites-vault")},
+    **{layer: [missing_hosts] for layer in ("failover", "molecule", "molecule-alerts", "sites", "rebuild")},
+    **{layer: [missing_hosts, missing_vault] for layer in ("molecule-vault", "sites-vault", "rebuild-vault")},
     "newest-ansible": [missing_vault],
 }
 """Each function returns what this machine lacks for the layer, or ""."""
@@ -155,7 +157,7 @@ PORT_RANGES = {
     **dict.fromkeys(("integration", "logs"), 0),
     **dict.fromkeys(("integration-vault", "integration-extra-vault"), 4),
     **dict.fromkeys(("failover", "pki"), 6),
-    "sites-vault": 7,
+    **dict.fromkeys(("sites-vault", "rebuild-vault"), 7),
     **dict.fromkeys(("molecule-alerts", "drills", "other-servers", "newest-ansible", "molecule"), 8),
     "molecule-vault": 9,
     "integration-extra": 11,
@@ -180,7 +182,7 @@ LANES: list[list[str]] = [
 ALL_LANES: list[list[str]] = [
     ["integration-extra"],
     ["molecule-alerts", "molecule", "drills", "other-servers", "newest-ansible", "integration", "logs"],
-    ["sites", "sites-vault"],
+    ["sites", "sites-vault", "rebuild", "rebuild-vault"],
     ["molecule-vault", "integration-extra-vault", "integration-vault", "failover", "unit-all"],
     ["lint", "sanity", "docs"],
 ]
@@ -191,6 +193,7 @@ PYTEST_LAYERS = {
     *("unit-1", "unit-2", "unit-all"),
     *("integration", "integration-vault", "integration-extra", "integration-extra-vault"),
     *("drills", "failover", "pki", "month", "kubernetes", "logs", "sites", "sites-vault", "other-servers"),
+    *("rebuild", "rebuild-vault"),
 }
 
 

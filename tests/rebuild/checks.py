@@ -1,0 +1,100 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a recovery onto blank hosts must achieve, and what it must leave alone. No check uses the collection's code."""
+
+import base64
+import gzip
+import re
+from contextlib import suppress
+
+import yaml
+from ansible.parsing.vault import VaultLib, VaultSecret
+from lab import handmade
+from lab.sites import KIT_PASSWORD
+from lab.total_loss import BESIDE_KIT
+
+_LIST_FILES = """
+find /etc /opt /srv /usr/local /usr/lib/systemd/system -printf '%p %u %m %T@\\n'
+find /var/lib /var/log -maxdepth 1 -type d
+"""
+_DESCRIBE_SERVER = f"""
+cksum {handmade.PROGRAM} {handmade.PLUGIN}
+stat -c '%n %U %G %a' {handmade.PROGRAM} {handmade.PLUGIN} {handmade.ENVIRONMENT} /srv/secrets/raft /var/log/secrets
+systemctl show --property=User,ProtectSystem,NoNewPrivileges,ReadWritePaths,UnitFileState,ActiveState {handmade.SERVICE}
+find {handmade.AUDIT_LOG} -size +0
+find {handmade.KEY} -perm /o=r
+"""
+_PRIVATE_KEY = re.compile(rb"PRIVATE KEY-----(\s|\\n)+[\w+/]{40}")
+
+
+def list_files(world):
+    """Return lines that differ after an installation has begun on a host."""
+    return [sorted(world.run(host, _LIST_FILES).splitlines()) for host in world.hosts]
+
+
+def describe_servers(world):
+    """Return the distinct descriptions of the servers, without anything that depends on a host's name."""
+    return {world.run(host, _DESCRIBE_SERVER) for host in world.hosts}
+
+
+def read_kit(world, without=BESIDE_KIT):
+    names = [path.relative_to(world.kit) for path in world.kit.rglob("*") if path.is_file()]
+    return {str(name): (world.kit / name).read_bytes() for name in names if set(name.parts).isdisjoint(without)}
+
+
+def list_timers(world):
+    script = "systemctl is-active custodes-snapshot.timer || true"
+    return [world.run(host, script).strip() for host in world.hosts]
+
+
+def back_up(world):
+    """Start the backup of each host, as its timer does, and expect a new snapshot."""
+    before = world.list_snapshots()
+    for host in world.hosts:
+        world.run(host, "systemctl start custodes-snapshot || ! journalctl -n 20 -u custodes-snapshot >&2")
+    assert world.list_snapshots() - before
+
+
+def assert_serves(world, secret, *, verify):
+    assert len(set(world.list_voters())) == len(world.hosts)
+    for host in world.hosts:
+        assert world.ask(host, "custodes/data/canary", verify=verify)["status"] == 200
+        assert world.ask(host, f"apps/{secret}", verify=verify)["value"] == secret
+
+
+def assert_taken_over(world, earlier_snapshots):
+    assert world.list_snapshots() > earlier_snapshots
+    assert set(list_timers(world)) == {"active"}
+    inventory = yaml.safe_load((world.kit / "inventory.yml").read_text())
+    assert set(inventory["vault"]["hosts"]) == {host.name for host in world.hosts}
+
+
+def assert_forgotten(world, lost_hosts):
+    texts = [world.run(host, f"cat {handmade.CONFIG}") for host in world.hosts]
+    texts += [(world.kit / "inventory.yml").read_text(), *world.list_voters()]
+    for lost in lost_hosts:
+        assert [text for text in texts if lost.name in text or lost.address in text] == []
+
+
+def find_leaks(world, output):
+    """Return the places with a private key or a secret: the decrypted kit, its records, the store and the output."""
+    secrets = [*world.withheld.values(), *world.shares, world.token, world.pki_token]
+    places = {**read_kit(world, without=["collections"]), **world.read_objects(), "output": output.encode()}
+    return [
+        name
+        for name, content in places.items()
+        for text in _decode(content)
+        if _PRIVATE_KEY.search(text) or any(secret.encode() in text for secret in secrets if secret)
+    ]
+
+
+def _decode(content):
+    if content.startswith(b"$ANSIBLE_VAULT"):
+        content = VaultLib([("default", VaultSecret(KIT_PASSWORD.encode()))]).decrypt(content)
+    if content.startswith(b"\x1f\x8b"):
+        content = gzip.decompress(content)
+    yield content
+    for word in re.findall(rb"[A-Za-z0-9+/]{40,}=*", content):
+        with suppress(ValueError):
+            yield base64.b64decode(word)

@@ -1,0 +1,102 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""OpenBao with a Shamir seal and its own PKI moves from one host to three, and then to one."""
+
+import shlex
+from types import SimpleNamespace
+
+import pytest
+from lab import handmade
+from lab.operator_shell import type_command
+from lab.playbook import TIMEOUT
+from lab.processes import wait_for
+from lab.sites import KIT_PASSWORD, check
+from lab.total_loss import RECOVER, start_world
+from rebuild import checks
+
+_WAIT_FOR_USER = f"timeout 5 sh -c 'until grep ^{handmade.USER}: /etc/passwd; do sleep 0.1; done' || true"
+
+
+@pytest.fixture(scope="module")
+def world():
+    with start_world("openbao", 1) as started:
+        yield started
+
+
+def test_protection_leaks_no_secret(world, lost):
+    assert checks.find_leaks(world, lost.output) == []
+
+
+def test_check_mode_lists_the_installation_and_changes_nothing(world, lost):
+    before = checks.list_files(world), checks.read_kit(world), world.list_objects()
+    finished = check(world.start(*RECOVER, "--check", vault_recovery_takeover=True, **world.answers).finish())
+    assert (checks.list_files(world), checks.read_kit(world), world.list_objects()) == before
+    assert handmade.PROGRAM in finished.output
+
+
+@pytest.fixture(scope="module")
+def recovered(world, lost):
+    """Type the one command on a terminal, without any variable."""
+    blank, late = checks.list_files(world), []
+    answers = {
+        "Vault password": KIT_PASSWORD,
+        "Type takeover": "takeover",
+        "token that may sign": world.pki_token,
+        "key shares": " ".join(world.shares),
+        **world.withheld,
+    }
+
+    def note_if_late(question):
+        if checks.list_files(world) != blank:
+            late.append(question)
+
+    command = shlex.join(["ansible-playbook", *RECOVER])
+    typed = check(type_command(command, world.kit, world.environment, answers, before_answer=note_if_late))
+    return SimpleNamespace(output=typed.output, asked=typed.asked, expected=list(answers), late=late)
+
+
+def test_each_question_comes_once_and_before_the_first_change(recovered):
+    assert sorted(recovered.asked) == sorted(recovered.expected)
+    assert recovered.late == []
+
+
+def test_three_voters_serve_a_client_that_trusts_only_the_old_ca(world, recovered):
+    checks.assert_serves(world, "first", verify=True)
+
+
+def test_the_servers_are_the_saved_ones_at_new_addresses(world, lost, recovered):
+    assert checks.describe_servers(world) == lost.servers
+    checks.assert_forgotten(world, lost.hosts)
+    for host in world.hosts:
+        assert world.withheld["METRICS_LICENSE"] in world.run(host, f"cat {handmade.ENVIRONMENT}")
+
+
+def test_the_backups_run_and_the_kit_names_the_new_hosts(world, lost, recovered):
+    checks.assert_taken_over(world, lost.snapshots)
+
+
+def test_the_recovery_leaks_no_secret(world, recovered):
+    assert checks.find_leaks(world, recovered.output) == []
+
+
+def test_the_updated_kit_recovers_a_later_write_although_the_installation_is_killed(world, recovered):
+    world.write("apps/later", value="later")
+    checks.back_up(world)
+    lost_hosts = list(world.hosts)
+    world.lose()
+    snapshots = world.list_snapshots()
+    world.blank(1)
+    (host,) = world.hosts
+
+    killed = world.start(*RECOVER, vault_recovery_takeover=True, **world.answers)
+    wait_for("the installation begins", lambda: killed.has_ended or world.run(host, _WAIT_FOR_USER), TIMEOUT)
+    assert not killed.has_ended, killed.output
+    killed.kill_all()
+    assert not world.ask(host, "sys/seal-status", verify=False).get("initialized")
+    resumed = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
+
+    checks.assert_serves(world, "later", verify=True)
+    checks.assert_taken_over(world, snapshots)
+    checks.assert_forgotten(world, lost_hosts)
+    assert checks.find_leaks(world, killed.output + resumed.output) == []
