@@ -20,6 +20,12 @@
       run_once: true # noqa: run-once[task]
       tags: always
 
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        __kit_store_snapshot: "{{ vault_diff_new | default('latest') }}"
+      when: vault_secrets_store is undefined
+
 - name: Compare two Vault snapshots
   hosts: localhost
   strategy: ansible.builtin.linear

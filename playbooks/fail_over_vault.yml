@@ -29,6 +29,11 @@
       run_once: true # noqa: run-once[task]
       tags: always
 
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        __kit_store_required: false
+
 - name: Fail over to the second site
   hosts: localhost:vault:vault_site_b
   strategy: ansible.builtin.linear

@@ -20,6 +20,9 @@
       run_once: true # noqa: run-once[task]
       tags: always
 
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+
 - name: List the Vault snapshots
   hosts: localhost
   strategy: ansible.builtin.linear

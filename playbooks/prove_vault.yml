@@ -25,6 +25,11 @@
       run_once: true # noqa: run-once[task]
       tags: always
 
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        __kit_store_snapshot: latest
+
     - name: Read the configuration without its secrets
       custodes.security_dr._vault_configuration_info:
         service: "{{ vault_recovery_service | default(omit, true) }}"

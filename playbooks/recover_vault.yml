@@ -31,6 +31,9 @@
       run_once: true # noqa: run-once[task]
       tags: always
 
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+
     - name: Find the active site
       ansible.builtin.import_tasks: tasks/active_site.yml
       vars:

@@ -32,6 +32,11 @@
       run_once: true # noqa: run-once[task]
       tags: always
 
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        __kit_store_required: false
+
 # plugins/module_utils/recovery/quorum/decide.py decides what each step does.
 - name: Recover the quorum
   hosts: localhost

@@ -32,6 +32,12 @@
       run_once: true # noqa: run-once[task]
       tags: always
 
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        __kit_store_snapshot: "{{ vault_secrets_snapshot | default('latest') }}"
+      when: vault_secrets_store is undefined
+
     - name: Find the active site, for the address in a recovery kit
       ansible.builtin.import_tasks: tasks/active_site.yml
       when: vault_kit_url is defined

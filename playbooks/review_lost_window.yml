@@ -47,10 +47,12 @@
       {{ vault_lost_window_start is defined and vault_lost_window_end is defined and vault_lost_window_recovery is not defined }}
     __vault_lost_window_confirmation: "{{ vault_lost_window_confirm | default(__vault_lost_window_prompt.user_input) | default('') | string }}"
     __vault_lost_window_page: "{{ __vault_lost_window_directory }}/lost-window.html"
-  module_defaults:
-    group/custodes.security_dr.vault: >-
+    __vault_lost_window_vault: >-
       {{ vault_lost_window_vault | default({}) | custodes.security_dr.controller_connection
       | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
+  module_defaults:
+    group/custodes.security_dr.vault: >-
+      {{ __vault_lost_window_vault | combine(vault_protect_previous_auth[__vault_kit_login.position] if __vault_kit_login.position is defined else {}) }}
   tasks:
     - name: Fail if an option is unknown
       ansible.builtin.fail:
@@ -63,6 +65,13 @@
     - name: Ask for a token
       ansible.builtin.import_tasks: tasks/ask_token.yml
       when: vault_lost_window_until is defined and not ansible_check_mode
+
+    - name: Find the login of the kit that the restored cluster accepts
+      custodes.security_dr._vault_kit_login:
+        vault: "{{ __vault_lost_window_vault }}"
+        previous: "{{ vault_protect_previous_auth }}"
+      register: __vault_kit_login
+      when: vault_protect_previous_auth is defined
 
     - name: Show where to follow the progress
       ansible.builtin.debug:

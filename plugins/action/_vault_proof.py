@@ -45,7 +45,7 @@ _RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "se
 _VARIABLES = (
     *(f"vault_recovery_{name}" for name in _RECOVERY),
     *("vault_store", "vault_escrow_stores", "vault_secrets_node", "vault_key_shares", "vault_binary"),
-    *("vault_proof_token", "vault_proof_directory"),
+    *("vault_proof_token", "vault_proof_directory", "vault_protect_previous_auth"),
 )
 _COLORS = {"passed": "green", "aborted": "yellow", "failed": "red"}
 _SEAL_SECRETS = {"current_key_id": "current_key", "address": "token"}
@@ -71,6 +71,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 request.token,
                 request.node.seal_credentials,
                 list_login_secrets(request.recovery.login),
+                *map(list_login_secrets, request.recovery.previous_auth),
             ]
             Display().display("Restoring the newest snapshot on isolated nodes.")
             record = prove(request, os.environ, stores_result=not self._task.check_mode)
@@ -125,6 +126,7 @@ def _require_program(node: NodeOptions) -> None:
 
 def _read_recovery(variables: Mapping[str, Any]) -> Settings:
     options = {name: variables.get(f"vault_recovery_{name}") for name in _RECOVERY}
+    options["previous_auth"] = variables.get("vault_protect_previous_auth")
     options["store"] = options["store"] or read_stores(variables.get("vault_store", []), "vault_store", controller=True)
     if not options["store"]:
         raise ConfigError("Cannot prove a snapshot: run this in a recovery kit, or set vault_store.")

@@ -28,6 +28,7 @@ _MODULES: dict[str, tuple[str, dict[str, str]]] = {
     "read_data": ("vault_raft_peers_info", _DATA),
     "set_aside": ("vault_raft_data_backup", _BACKUP),
     "copy": ("vault_raft_data_backup", _BACKUP),
+    "check_backup": ("_vault_recovered_backup", {}),
     "write_peers": ("vault_raft_peers_json", _DATA),
 }
 """The module of an operation, and the host's setting for each option that the operation does not set."""

@@ -65,6 +65,7 @@ _TYPES: dict[str, dict[str, Any]] = {
     "list[dict[str, Any]]": {"type": "list", "elements": "dict"},
     "dict[str, Any]": {"type": "dict"},
     "dict[str, str]": {"type": "dict"},
+    "bool | None": {"type": "bool"},
     "str | None": {"type": "str"},
 }
 _OPTIONS = {
@@ -118,7 +119,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _add_common_store(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
         """Return the options with vault_store, which is read only if the recovery needs a store and has none."""
         snapshot = str(options.get("snapshot") or "")
-        if options.get("store") or options.get("quorum") or _is_path(snapshot):
+        if options.get("store") or options.get("quorum") or is_outside_store(snapshot):
             return options
         read = self._read_optional_stores if options.get("failover") else self._read_stores
         if stores := [drop_backup_options(store) for store in read("vault_store")]:
@@ -146,7 +147,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             os.environ["no_proxy"] = "*"
 
 
-def _is_path(snapshot: str) -> bool:
+def is_outside_store(snapshot: str) -> bool:
     """Return whether vault_recovery_snapshot names a file, a directory or a URL, and not a snapshot in a store."""
     if snapshot in ("", "latest", "previous"):
         return False

@@ -20,8 +20,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
     hide_secrets,
     make_connection,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import authenticate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.login_history import LoginHistory
 
 SPEC: dict[str, dict[str, Any]] = {
     "operations": {"type": "list", "elements": "dict", "required": True},
@@ -89,7 +89,7 @@ def _log_in(options: dict[str, Any], url: str, variables: dict[str, Any]) -> str
     settings = read_settings(options, variables)
     client = VaultClient(make_connection(settings, url, str(settings.login.get("namespace") or "")))
     try:
-        authenticate(client, settings.login, os.environ)
+        LoginHistory(settings.login, settings.previous_auth).authenticate(client, os.environ)
     except CustodesError as error:
         raise CustodesError(hide_secrets(settings, str(error))) from None
     return str(client.token)

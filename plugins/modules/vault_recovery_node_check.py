@@ -94,7 +94,7 @@ kms:
   type: dict
   sample: {clock_offset: 0}
 creatable_directories:
-  description: Missing log directories below O(directory_prefixes).
+  description: Missing log directories below O(directory_prefixes), unless they would be read-only for the server.
   returned: success
   type: list
   elements: str

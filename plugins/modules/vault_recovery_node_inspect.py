@@ -98,6 +98,11 @@ data_directory:
   returned: success
   type: str
   sample: /opt/vault/data
+has_agent:
+  description: Whether the host has a backup agent for its cluster.
+  returned: success
+  type: bool
+  sample: true
 origin_responses:
   description: Responses of the source cluster, as M(custodes.security_dr.vault_origin_info) returns them.
   returned: success

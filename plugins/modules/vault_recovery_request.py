@@ -35,7 +35,7 @@ options:
       - Operation to perform.
     type: str
     required: true
-    choices: [discover, inspect, lock, query, read_log, read_data, set_aside, copy, write_peers,
+    choices: [discover, inspect, lock, query, read_log, read_data, set_aside, copy, check_backup, write_peers,
       await_data, stop, start, unlock]
   options:
     description:

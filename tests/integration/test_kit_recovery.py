@@ -14,6 +14,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from integration.test_store_contract import put
 from lab.canary import enable_audit
+from lab.cloud import SeaweedFS
 from lab.documented import commands
 from lab.playbook import ROOT, Playbook, Run, accessors, ansible_playbook, make_origin, take_snapshot
 from lab.processes import spawn, wait_for
@@ -71,7 +72,11 @@ def write_kit(lab, cluster, seeded, directory):
     variables = {
         "vault_recovery_store": store,
         "vault_recovery_ca_cert": str(cluster.ca_file),
-        "vault_recovery_auth": {**login, "secret_id": seeded.recovery.secret_id},
+        # The snapshot knows only the oldest login.
+        "vault_recovery_auth": {**login, "secret_id": "issued-last"},
+        "vault_protect_previous_auth": [
+            {**login, "secret_id": one} for one in (seeded.recovery.secret_id, "issued-second", "issued-third")
+        ],
         "vault_recovery_canaries": [seeded.canary],
     }
     (directory / "write.yml").write_text(WRITE_KIT)
@@ -137,6 +142,7 @@ def test_a_moved_kit_recovers_the_cluster_without_an_argument(lab, tmp_path, req
     finished = run_in_kit(kit, "recover-vault.yml", *shares)
 
     assert finished.record["status"] == "recovered"
+    assert finished.record["backups"]["running"] is False
     assert origin.cluster.client(token=origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value
     assert not [key for key in origin.keys if key in finished.output + finished.record_file.read_text()]
     assert f"task path: {kit}/collections/" in finished.output
@@ -243,3 +249,27 @@ def test_the_quorum_recovery_asks_for_a_token_to_promote_non_voters(lab, tmp_pat
     servers = cluster.client().read("sys/storage/raft/autopilot/state")["data"]["servers"]
     assert {server["node_type"] for server in servers.values()} == {"voter"}
     assert cluster.root_token not in finished.output + finished.record_file.read_text()
+
+
+@pytest.mark.extra
+def test_a_kit_with_a_rotated_key_asks_for_the_new_one(lab, tmp_path, request):
+    """SeaweedFS checks keys, unlike moto."""
+    origin = make_origin(lab, "kit-key", nodes=1, awskms=False, database=False)
+    request.addfinalizer(origin.cluster.destroy)
+    (tmp_path / "s3").mkdir()
+    (s3 := SeaweedFS(tmp_path / "s3")).start()
+    request.addfinalizer(s3.kill)
+    kit = write_kit(lab, origin.cluster, origin.seed, tmp_path)
+    store = {"type": "s3", "bucket": s3.create_bucket("rotated"), "region": s3.region, "endpoint_url": s3.endpoint}
+    store |= {"addressing_style": "path", "server_side_encryption": "none"}
+    key = {"access_key": s3.access_key, "secret_key": s3.secret_key}
+    put(open_store(store | key), origin.snapshot.read_bytes(), origin.snapshot.name)
+    outdated = {"vault_recovery_store": store | dict.fromkeys(key, "rotated-key")}
+    (kit / "group_vars/all/local.yml").write_text(json.dumps(outdated))
+    answers = [*((f"Enter the {name}", value) for name, value in key.items()), type_shares(origin.cluster)]
+    origin.cluster.wipe_and_start()
+
+    finished = run_in_kit(kit, "recover-vault.yml", *answers)
+
+    assert (finished.record["status"], finished.record["backups"]["running"]) == ("recovered", False)
+    assert s3.secret_key not in finished.output + finished.record_file.read_text()

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test how the role vault_recovery spreads a request over the hosts of its play. Shell commands simulate the servers."""
+"""Test how a recovery spreads a request over the hosts of its play. Shell commands simulate the servers."""
 
 import json
 

@@ -173,6 +173,8 @@ class Recovery:
             if name == "inspect":
                 own = {"lock_path": host["vault_recovery_lock_path"], "data_path": "/", "service": None}
                 return inspect_node({**options, **own}, lambda _command: (127, ""), terminal.warn, not check)
+            if name == "check_backup":
+                return {"has_agent": False}
             if name == "query":
                 return {"responses": query_nodes(options["urls"], options["ca_certificates"], 3.0)}
             if name == "read_log":

@@ -45,7 +45,8 @@ from .dependencies import read_dependencies
 from .download import Source
 from .escrow_check import check_escrow
 from .kit_record import check_kit
-from .lineage import Identity, Line, Relation, identify, identify_cluster, relate
+from .lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
+from .restore_note import RestoreNote, read_note
 from .schedule import describe_load, read_rpo
 from .settings import Settings
 from .state import State, load, save
@@ -216,6 +217,7 @@ class _Run:
         self.state_error: NewerFormatError | None = None
         self.healthy_manifest: Manifest | None = None
         self.line = Line(Identity())
+        self.restore: RestoreNote | None = None
         self.pki_text: str | None = None
         """The PKI metrics. None keeps those of the previous run."""
         self.uploads = [Upload(destination) for destination in settings.destinations]
@@ -260,6 +262,7 @@ class _Run:
         take.scan_destinations(self.uploads, self.started, clean=not check)
         if self.site:
             self.claim = self.site.claim(self.uploads, health.get("cluster_id"))
+        self._read_restore(health.get("cluster_id"))
         self.line = self._trace(self._expect_identity(health))
         skip_reason = self._get_skip_reason()
         if skip_reason:
@@ -305,6 +308,12 @@ class _Run:
         self._check_escrow(snapshot.manifest, previous)
         self._check_kit(snapshot.manifest)
 
+    def _read_restore(self, cluster_id: object) -> None:
+        try:
+            self.restore = read_note(cluster_id)
+        except FileError as error:
+            self.report.warnings.append(f"This run ignores the note of the last recovery. {error}")
+
     def _expect_identity(self, health: Mapping[str, Any]) -> Identity:
         """Only a snapshot shows the nodes. Before the download, assume those of this host's last snapshot."""
         reported = sanitize(health, {"cluster_id": str, "cluster_name": str})
@@ -319,6 +328,9 @@ class _Run:
         """Return the cluster's line, with the former names that its earlier snapshots record."""
         seen = self._list_seen()
         names: list[str] = []
+        if self.restore:
+            own = replace(own, restored_at=self.restore.restored_at)
+            names += list_replaced_names(self.restore.names, self.restore.restored_at, seen)
         for one in seen:
             relation = relate(own, one)
             if relation.is_one_line:
@@ -331,6 +343,8 @@ class _Run:
     def _record_line(self, manifest: Manifest) -> None:
         """Add to the manifest the facts that a sample of the store may not show later, and report each copy."""
         line = self.line
+        if line.own.restored_at:
+            manifest["restored_at"] = line.own.restored_at
         if line.own.former_names:
             manifest["former_names"] = list(line.own.former_names)
         stored = {entry.name for upload in self.uploads for entry in upload.entries}
@@ -415,7 +429,7 @@ class _Run:
             manifest["rpo_seconds"] = round(self.settings.rpo)
         # A forged manifest in a store can cause a healthy snapshot to be flagged. If the snapshot is healthy compared
         # with this host's last one, or there is none, remember it anyway, so that the retention rules protect it.
-        if not manifest["flagged"] or not (self._is_uncompared() or self._compare_with_own(info, origin)):
+        if not manifest["flagged"] or not (self._is_uncompared() or self._compare(info, origin, self.state.last_good)):
             self.healthy_manifest = manifest
         return manifest
 
@@ -441,16 +455,18 @@ class _Run:
         last = upload.find_last_good(self.line)
         if upload.problem or not last or self.line.relate(identify(last)) is not Relation.SAME:
             return None
+        if self.restore and self.restore.supersedes(last):
+            return None
         return self.started - _parse_taken_at(last)
 
     def _get_flag_reason(self, info: SnapshotInfo, origin: Origin) -> str | None:
         last_manifest = self._find_last_valid_manifest()
-        reason = get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
+        reason = self._compare(info, origin, last_manifest)
         # The newest manifest may be forged to hide a loss of data. Also compare with the other reliable sources.
         required = [upload.find_last_good(self.line) for upload in self.uploads if upload.destination.required]
         past = [one for one in required if _parse_taken_at(one) <= self.started + MAX_CLOCK_SKEW]
         for other in (self.state.last_good, *past):
-            reason = reason or get_flag_reason(info, origin, other, self.settings.max_key_loss_percent)
+            reason = reason or self._compare(info, origin, other)
         if self._is_uncompared():
             reason = reason or "it cannot be compared with the previous snapshots, whose manifests are unreadable"
         if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
@@ -468,9 +484,11 @@ class _Run:
         lost = (upload.has_lost_manifests for upload in self.uploads if upload.destination.required)
         return self.state.last_good is None and any(lost)
 
-    def _compare_with_own(self, info: SnapshotInfo, origin: Origin) -> str | None:
-        """Return the reason to flag a snapshot, compared with the last healthy snapshot that this host took."""
-        return get_flag_reason(info, origin, self.state.last_good, self.settings.max_key_loss_percent)
+    def _compare(self, info: SnapshotInfo, origin: Origin, earlier: Manifest | None) -> str | None:
+        """Return the reason to flag a snapshot, compared with an earlier one, or with the restore since then."""
+        if earlier and self.restore and self.restore.supersedes(earlier):
+            earlier = self.restore.make_baseline(info.key_counts)
+        return get_flag_reason(info, origin, earlier, self.settings.max_key_loss_percent)
 
     def _find_last_valid_manifest(self) -> Manifest | None:
         """Return the newest valid manifest found in any destination or in the local state file."""

@@ -44,7 +44,7 @@ class Identity:
         name: the cluster's name, as it appears in a file name.
         nodes: the Raft ID and the address of each node.
         job: the file name without its time. It replaces `name` for the snapshots of other tools.
-        since, former_names, copies: see docs/reference/snapshot-manifest.md.
+        since, restored_at, former_names, copies: see docs/reference/snapshot-manifest.md.
     """
 
     cluster_id: str = ""
@@ -57,6 +57,7 @@ class Identity:
     snapshot: str = ""
     taken_at: datetime = UNKNOWN_TIME
     since: int = 0
+    restored_at: int = 0
     index: int = 0
     former_names: tuple[str, ...] = ()
     copies: tuple[str, ...] = ()
@@ -86,6 +87,7 @@ def identify(manifest: Manifest) -> Identity:
         snapshot=snapshot,
         taken_at=get_time(manifest),
         since=sanitize(manifest.get("since"), int),
+        restored_at=sanitize(manifest.get("restored_at"), int),
         index=manifest.get("index") or 0,
         former_names=tuple(sanitize(manifest.get("former_names"), [str])),
         copies=tuple(sanitize(manifest.get("copies"), [str])),
@@ -127,6 +129,16 @@ def relate(one: Identity, other: Identity) -> Relation:
         return Relation.SAME
     has_names = one.name and other.name
     return Relation.COPY if not has_names and _differ(one.job, other.job) else Relation.CHANGED
+
+
+def list_replaced_names(source_names: Sequence[str], restored_at: int, seen: Sequence[Identity]) -> list[str]:
+    """Return the names of the clusters that a recovery has replaced: its snapshot's source, and the successors."""
+    names = list(source_names)
+    for one in seen:
+        is_successor = not set(source_names).isdisjoint(one.former_names)
+        if is_successor and one.taken_at.timestamp() < restored_at:
+            names += [one.name, *one.former_names]
+    return names
 
 
 def _differ(one: str, other: str) -> bool:
@@ -185,12 +197,15 @@ class Line:
         return overlaps and not self._has_returned_from(theirs)
 
     def _has_returned_from(self, theirs: Sequence[Identity]) -> bool:
-        """Return whether the cluster moved to these nodes and back. Each restore continues the Raft index."""
+        """Return whether the cluster moved to these nodes and back. The Raft index or a recovery's note shows that."""
         first, last = theirs[0], theirs[-1]
         before = [one.index for one in self._same if one.taken_at < first.taken_at]
         after = [one.index for one in self._same if one.taken_at > last.taken_at]
         has_paused = bool(before and after) and len(before) + len(after) == len(self._same)
-        return has_paused and max(before) < first.index and last.index < min(after)
+        if not has_paused:
+            return False
+        was_restored_since = any(one.restored_at > last.taken_at.timestamp() for one in self._same)
+        return was_restored_since or (max(before) < first.index and last.index < min(after))
 
 
 def _names_copy(ones: Sequence[Identity], others: Sequence[Identity]) -> bool:

@@ -65,16 +65,27 @@ def inspect_server(
     dependencies = known_dependencies(snapshot.get("manifest") or Manifest())
     missing = creatable_directories(dependencies["audit_devices"], prefixes)
     confirmed = sorted({directory.rstrip("/") for directory in create_directories} & set(missing))
+    created = list(confirmed)
     for directory in confirmed if writes else ():
         try:
             create_directory(directory, server)
         except FileError as error:
             warn(str(error))
+            created.remove(directory)
         missing.remove(directory)
     result = check_node(server, get_passport(snapshot)["seal_type"], dependencies)
     if config_problem := result.pop("config_problem"):
         warn(f"{sanitize(config_problem, str)} The plugins, the seal key and the audit stanzas were not checked.")
-    return {"changed": bool(confirmed), "creatable_directories": missing, **result}
+    sufficient = [directory for directory in missing if not _is_read_only(directory, server)]
+    return {"changed": bool(created), "creatable_directories": sufficient, **result}
+
+
+def _is_read_only(missing: str, server: ServerProcess) -> bool:
+    """Return whether the server's sandbox would keep it from writing to a new directory."""
+    for parent in Path(missing).parents:
+        with suppress(OSError):
+            return bool(os.statvfs(f"/proc/{server.pid}/root{parent}").f_flag & os.ST_RDONLY)
+    return False
 
 
 def check_node(server: ServerProcess, seal_type: str, dependencies: Mapping[str, Any]) -> dict[str, Any]:
@@ -146,10 +157,16 @@ def _check_file(path: Path, mode: str) -> str | None:
         return f"{existing} is {'' if existing == path else 'not '}a directory"
     if existing == path and not stat.S_ISREG(status.st_mode):
         return None
-    missing = "" if existing in (path, path.parent) else f"{path.parent} does not exist, and "
+    missing = existing not in (path, path.parent)
     if file_system.f_flag & os.ST_RDONLY:
+        remedy = "add the log directory to ReadWritePaths in the server's systemd unit, and restart the server"
+        if not missing:
+            return f"{existing} is read-only for the server. To allow writes, {remedy}"
+        # systemd does not start a unit whose ReadWritePaths has a missing directory.
         return (
-            f"{missing}{existing} is read-only for the server (with systemd, add the log directory to ReadWritePaths)"
+            f"{path.parent} does not exist, and {existing} is read-only for the server, so "
+            f"vault_recovery_create_directories is not enough. First create the directory for the user ID "
+            f"{os.geteuid()}. Then {remedy}"
         )
     # A missing directory is a problem unless the server runs as root. The server would create the directory with the
     # mode of the file, 0600, and only root can enter such a directory.

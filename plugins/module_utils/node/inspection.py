@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import RecoveryError
+from .backup_agent import find_agent
 from .checks import inspect_server
 from .lock import lock_node
 from .origin_query import query_nodes
@@ -44,5 +45,6 @@ def inspect_node(
         "lock": lock,
         "server": checks,
         "data_directory": directory,
+        "has_agent": find_agent() is not None,
         "origin_responses": query_nodes(options["origin_urls"], options["ca_certificates"], 3.0),
     }

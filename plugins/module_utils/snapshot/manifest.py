@@ -83,6 +83,7 @@ class Manifest(TypedDict, total=False):
     former_names: object
     copies: object
     since: object
+    restored_at: object
     recipients: object
     age: str
 

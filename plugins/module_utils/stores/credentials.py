@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ..base.errors import RefusedError, S3Error, StoreError
+
 QUESTIONS = {"s3": ("access_key", "secret_key"), "gcs": ("service_account_key",), "azure": ("sas_token",)}
 """The credentials to ask for, by type of store."""
 CREDENTIALS = (
@@ -26,3 +28,12 @@ def has_credentials(store: Mapping[str, Any]) -> bool:
 def drop_credentials(store: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options without credentials."""
     return {name: value for name, value in store.items() if name not in CREDENTIALS}
+
+
+def is_refusal(error: StoreError) -> bool:
+    """Return whether a bucket has refused the credentials, so that others may work."""
+    if not isinstance(error, S3Error):
+        return isinstance(error, RefusedError)
+    if error.code == "RequestTimeTooSkewed":
+        return False
+    return error.status in (401, 403) or error.code in ("ExpiredToken", "InvalidToken")

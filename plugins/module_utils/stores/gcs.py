@@ -207,5 +207,8 @@ class GcsStore(SdkStore):
         return str(self._bucket.location or "").lower()
 
     def get_status(self, error: BaseException) -> Optional[int]:
+        # The login service refuses a deleted key before the first request to the bucket. Source: RFC 6749, 5.2.
+        if any(isinstance(part, dict) and part.get("error") == "invalid_grant" for part in error.args):
+            return 401
         status = getattr(getattr(error, "response", None), "status_code", None) or getattr(error, "code", None)
         return int(status) if isinstance(status, int) else None

@@ -257,8 +257,15 @@ def session(connection: Connection, options: Options) -> Iterator[VaultClient]:
     """Log in, and revoke the login's token at the end of the block. Raises VaultError."""
     client = VaultClient(connection)
     authenticate(client, options, os.environ)
+    with logging_out(client):
+        yield client
+
+
+@contextmanager
+def logging_out(client: VaultClient) -> Iterator[None]:
+    """Explain the denials of a client that has logged in, and revoke its token at the end of the block."""
     try:
         with explaining_denials(client):
-            yield client
+            yield
     finally:
         client.logout()

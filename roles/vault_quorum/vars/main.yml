@@ -15,6 +15,7 @@ __vault_quorum_options:
   store: "{{ vault_recovery_store | default(none) }}"
   key_shares: "{{ vault_recovery_key_shares | default(vault_key_shares) | default(none) }}"
   auth: "{{ vault_recovery_auth | default(none) }}"
+  previous_auth: "{{ vault_protect_previous_auth | default([]) }}"
   generate_root_enabled: "{{ vault_recovery_generate_root_enabled | default(none) }}"
   canaries: "{{ vault_recovery_canaries | default(none) }}"
   dynamic_canaries: "{{ vault_recovery_dynamic_canaries | default(none) }}"

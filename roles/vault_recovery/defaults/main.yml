@@ -40,6 +40,8 @@ vault_recovery_confirm: ""
 # Set to true if the nodes to recover cannot reach the source cluster (the cluster that the snapshot was taken from).
 # The source cluster may then keep running.
 vault_recovery_origin_isolated: false
+# Set to true if the nodes replace production, or to false for a rehearsal or a copy, which writes nothing to the store.
+vault_recovery_takeover: null
 
 # Key shares of the source cluster: recovery key shares for auto-unseal, or unseal key shares for a Shamir seal. Keep
 # them in Ansible Vault.

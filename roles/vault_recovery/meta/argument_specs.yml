@@ -105,6 +105,12 @@ argument_specs:
           from the controller.
         type: bool
         default: false
+      vault_recovery_takeover:
+        description: >-
+          Whether the nodes replace production. With V(true), their backups continue the snapshots in the store. V(false) is for a rehearsal
+          or a copy, and writes nothing to the store.
+        type: bool
+        version_added: 1.2.0
       vault_recovery_generate_root_enabled:
         description: >-
           Whether you have allowed the nodes to generate a root token from key shares. Vault 2, and OpenBao since 2.5.3, refuse that by

@@ -3,11 +3,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A cluster, its copies and its successors back up to one directory. Vault is simulated, and the archives synthetic."""
 
+import json
 from datetime import timedelta
 from functools import partial
 from types import SimpleNamespace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import restore_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import choose_in_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.clusters import is_same_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
@@ -22,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.ob
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from lab import archives
 from unit.backup.test_job import STATE, serve
-from unit.backup.world import World
+from unit.backup.world import CLUSTER_ID, World
 from unit.vault.fake import HEALTH, URL, errors, node
 
 PROD, STAGING = ("prod", "p"), ("staging", "s")
@@ -36,7 +38,7 @@ class Prefix(World):
     def shared(self):
         return open_store(str(self.directory / "store"))
 
-    def back_up(self, cluster, index, hours=1, retention=None, **options):
+    def back_up(self, cluster, index, hours=1, retention=None, result="success", **options):
         name, host = cluster
         self.now += timedelta(hours=hours)
         self.vault.clear("GET", "sys/health", URL).on("GET", "sys/health", {**HEALTH, "cluster_name": name}, at=URL)
@@ -47,7 +49,7 @@ class Prefix(World):
         self.report = self.run(
             destinations=[store], state_directory=str(self.directory / f"{name}-{host}"), metrics_file=None, **options
         )
-        assert self.report.result == "success", self.report
+        assert self.report.result == result, self.report
         return self.report.snapshot["name"]
 
     def choose(self, name="latest", **options):
@@ -170,3 +172,53 @@ def test_two_manifests(fields, expected):
     prod = {"cluster_id": "id", "cluster_name": "prod", "site": "a", "passport": {"nodes": ["p"]}}
     other = {"cluster_id": "id", "passport": {"nodes": ["s"]}, **fields}
     assert is_same_line(prod, other) == is_same_line(other, prod) == expected
+
+
+@pytest.fixture
+def recover(prefix, monkeypatch):
+    """Return a function that leaves the note of a recovery of the last snapshot, with these further keys."""
+    monkeypatch.setattr(restore_note, "NOTE_FILE", str(prefix.directory / "etc/restored.json"))
+
+    def leave_note(more_keys=(), cluster_id=CLUSTER_ID):
+        counts = prefix.report.snapshot["key_counts"] | dict(more_keys)
+        time = int(prefix.now.timestamp()) + 60
+        restore_note.write_note(restore_note.RestoreNote(cluster_id, "earlier.snap", counts, ["prod"], time))
+
+    return leave_note
+
+
+@pytest.mark.parametrize("cluster", [PROD, STAGING, SAME_NAME, SAME_NODES], ids="-".join)
+def test_the_backup_after_a_recovery_from_an_earlier_snapshot_is_the_latest(prefix, recover, cluster):
+    last = prefix.back_up(PROD, 900)
+    grown = prefix.report.snapshot | {"key_counts": {"logical": 9000}, "seal_type": "gcpckms"}
+    prefix.shared.write_manifest(last, grown)
+    (prefix.directory / "prod-p/state.json").write_text(json.dumps({"format": 1, "last_good": grown}))
+    recover({"sys/expire": 9000})
+    assert prefix.back_up(cluster, 100, min_interval=7200) == prefix.choose()
+    prefix.back_up(cluster, 90, result="flagged")
+
+
+@pytest.mark.parametrize("cluster", [PROD, STAGING], ids="-".join)
+@pytest.mark.parametrize("index", [100, 950])
+def test_a_mass_deletion_after_a_recovery_is_flagged(prefix, recover, cluster, index):
+    prefix.back_up(PROD, 900)
+    recover({"logical": 9000})
+    prefix.back_up(cluster, index, result="flagged")
+
+
+def test_a_note_that_is_damaged_or_about_another_cluster_excuses_nothing(prefix, recover):
+    prefix.back_up(PROD, 900)
+    recover(cluster_id="another")
+    prefix.back_up(PROD, 100, result="flagged")
+    (prefix.directory / "etc/restored.json").write_text(json.dumps({"format": 1, "cluster_id": CLUSTER_ID}))
+    prefix.back_up(PROD, 100, result="flagged")
+
+
+@pytest.mark.parametrize("third", [PROD, ("third", "t")], ids="-".join)
+def test_a_second_recovery_from_the_first_cluster_also_replaces_its_successor(prefix, recover, third):
+    prefix.back_up(PROD, 100)
+    recover()
+    prefix.back_up(STAGING, 900)
+    recover()
+    for index in (110, 120):
+        assert prefix.back_up(third, index) == prefix.choose()

@@ -29,7 +29,7 @@ from unit.recovery.journals import finish, make_journal
 
 EMPTY, JOINED, DOWN = Node(up=True, empty=True), Node(up=True), Node(up=False)
 PREFLIGHT = "choose inspect lock plan check_risks"
-VERIFY = "join read_canaries postcheck wait_redundant finish"
+VERIFY = "join read_canaries postcheck check_backups wait_redundant finish"
 GENERATED_NAME = {"temporary_cluster_name": "vault-cluster-0a1b2c3d"}
 MISSED_KEYS = NeedsRestart("MISSED_KEYS")
 NO_HOSTS = {"controls": False}
@@ -87,7 +87,7 @@ def walk(changes, cluster, faults=()):
         (
             {"action": "verify", "fault": MISSED_KEYS, "dynamic_canaries": ["db"]},
             [JOINED] * 3,
-            f"{PREFLIGHT} repair join_again read_again issue_credentials postcheck wait_redundant finish",
+            f"{PREFLIGHT} repair join_again read_again issue_credentials postcheck check_backups wait_redundant finish",
         ),
     ],
 )
@@ -112,7 +112,7 @@ def test_steps_of_a_run(changes, nodes, expected):
 )
 def test_each_fault_is_repaired_once(faults, expected):
     steps = walk({}, dict.fromkeys("abc", EMPTY), faults)
-    assert steps.endswith(f"restore restart {expected} postcheck wait_redundant finish")
+    assert steps.endswith(f"restore restart {expected} postcheck check_backups wait_redundant finish")
 
 
 @pytest.mark.parametrize(("needs_logs", "expected"), [(False, ["fail"]), (True, ["read_logs", "fail"])])

@@ -41,7 +41,10 @@ def settings(down, tmp_path):
 
 def answer(api_addr, name="vault-1", address=OWN, hostname="unresolved"):
     server = {} if api_addr is None else {"api_addr": api_addr, "service": "secrets"}
-    return {"item": {"host": name}, "host": {"hostname": hostname, "addresses": [address, "127.0.0.1"], "server": server}}
+    return {
+        "item": {"host": name},
+        "host": {"hostname": hostname, "addresses": [address, "127.0.0.1"], "server": server},
+    }
 
 
 def find_urls(settings, *answers):

@@ -27,7 +27,7 @@ CHECK = "count_key_shares lock_hosts lock"
 RESET = f"{CHECK} confirm_plan stop_lost move_lost"
 CREATE = "stop_survivors copy_survivors write_peers start_survivors wait_leader"
 REJOIN = "start_lost start_lost join read_again"
-END = "postcheck wait_redundant finish"
+END = "postcheck check_backups wait_redundant finish"
 JOURNALS = sorted(Path(__file__).parents[2].glob("released/*/quorum_journal/*.json"))
 
 
@@ -52,7 +52,7 @@ JOURNALS = sorted(Path(__file__).parents[2].glob("released/*/quorum_journal/*.js
             {"to_reset": [], "to_rejoin": []},
             {},
             {},
-            f"{CHECK} confirm_plan {CREATE} join read_again postcheck wait_redundant note_absent finish",
+            f"{CHECK} confirm_plan {CREATE} join read_again postcheck check_backups wait_redundant note_absent finish",
         ),
         (
             {},

@@ -5,11 +5,13 @@
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import sys
 from pathlib import Path
 from subprocess import PIPE, Popen
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -20,8 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultConfigError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.node import checks, server_process
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import checks as node_checks
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import server_process
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.checks import (
     check_plugin,
     creatable_directories,
@@ -33,7 +35,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_c
     summarize,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.failure_steps import fail
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.run import Failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.diagnosis import explain_failure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.host_steps import note_inspection
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.risks import find_risks
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import DEPENDENCIES
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import SCHEMA
@@ -238,3 +243,24 @@ def test_removed_node_after_a_restore_points_to_the_source_cluster(logs):
     assert "source cluster is still running" in message
     assert problem in message
     assert "still running" not in explain_failure(problem, None, logs, Code.REMOVED)
+
+
+def test_a_hardened_unit_gets_both_remedies_and_a_created_directory_is_reported(start, tmp_path, monkeypatch):
+    """The read-only mount of the unit is simulated."""
+    directory = str(tmp_path / "audit")
+    snapshot = recorded(audit_devices=[{"type": "file", "file_path": f"{directory}/log"}])
+    with monkeypatch.context() as patch:
+        patch.setattr(checks, "run_as_server", lambda _server, check: json.loads(json.dumps(check())))
+        patch.setattr(os, "statvfs", lambda _path: SimpleNamespace(f_flag=os.ST_RDONLY))
+        first = checks.inspect_server(SERVER, snapshot, [], [str(tmp_path)], True, print)
+        second = checks.inspect_server(SERVER, snapshot, [directory], [str(tmp_path)], True, print)
+    (message,) = (risk.message for risk in find_risks(snapshot, {"n1": first}, {}, NOW) if risk.stops)
+    assert message.index("create the directory") < message.index("ReadWritePaths") < message.index("restart")
+
+    context = start()
+    context.answers = [{"item": {"host": "n1", "name": "inspect"}, "server": second}]
+    note_inspection(context)
+    context.run.failure = Failure("plan", "Step 2", "Refused. Nothing was changed.", None, "RecoveryError")
+    fail(context)
+    claims = ("directories on n1", "changed no node", "Nothing was changed")
+    assert [claim in context.outcome["msg"] for claim in claims] == [True, False, False]

@@ -17,9 +17,9 @@ from ...base.paths import make_directory, open_for_reading
 from ...node.public_config import PublicConfig
 from ...recovery.engine.settings import Settings
 from ...snapshot.passport import Passport, get_passport
-from ...vault import auth
 from ...vault.client import VaultClient
 from ...vault.connection import Connection
+from ...vault.login_history import LoginHistory
 from ..node import Restored, restored_node
 from ..node_options import NodeOptions
 from ..workspace import remove_directory
@@ -48,7 +48,7 @@ class Request:
     def log_in(self, connection: Connection) -> VaultClient:
         """Log in to a node as the recovery does. Raises VaultError."""
         client = VaultClient(replace(connection, namespace=self.recovery.login_namespace or None))
-        auth.authenticate(client, self.recovery.login, {})
+        LoginHistory(self.recovery.login, self.recovery.previous_auth).authenticate(client, {})
         return client
 
 

@@ -102,6 +102,9 @@ def fail(context: Context) -> None:
     failure = get_failure(context)
     code = Code(failure.code) if failure.code else None
     problem = context.hide(explain_failure(failure.message, context.state.get("snapshot"), failure.logs, code))
+    if context.run.preparations:
+        # A refusal speaks only for its own step.
+        problem = problem.replace("Nothing was changed.", "No data was changed.")
     try:
         result = end_run(context, FAILED, problem, failure.title)
         problem = result["record"]["problem"]
@@ -116,7 +119,8 @@ def fail(context: Context) -> None:
 
 def _describe_changes(context: Context, failure: Failure) -> Iterator[str]:
     has_changes = context.journal.may_have_changed_nodes()
-    if not has_changes and not failure.was_rolled_back:
+    yield from context.run.preparations
+    if not (has_changes or failure.was_rolled_back or context.run.preparations):
         yield "This run has changed no node."
     if has_changes and not context.settings.drill:
         yield "Fix the cause and run the playbook again: it continues from this step."

@@ -27,6 +27,9 @@ def lock(context: Context, store: Mapping[str, Any]) -> None:
     run = context.run
     force_unlock = context.settings.force_unlock
     writes = not run.check_mode
+    if context.takes_over is False:
+        # The store belongs to production.
+        store = {}
     if run.kubernetes:
         run.locks = pod_locks.lock_pods(context.statefulset, run.holder, force_unlock, writes=writes)
     store = _choose_encryption(context, store)

@@ -21,10 +21,10 @@ from ...base.secret_values import clean_secret
 from ...base.text import escape_message, escape_result
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest
-from ...vault import auth
 from ...vault.client import VaultClient
 from ...vault.connection import Connection
 from ...vault.generate_root import generate_root
+from ...vault.login_history import LoginHistory
 from ...vault.operator import revoke
 from ...vault.statefulset import StatefulSet, open_statefulset
 from . import manifest_defaults
@@ -101,6 +101,11 @@ class Context:
     def has_ended(self) -> bool:
         """Whether a step has ended the run."""
         return bool(self.outcome.get("ended"))
+
+    @property
+    def takes_over(self) -> bool | None:
+        """Whether the nodes replace production. False for a drill, a rehearsal or a copy. None if nobody has said."""
+        return self.settings.takeover
 
     @property
     def keeps_locks(self) -> bool:
@@ -188,12 +193,15 @@ class Context:
                 )
 
     @cached_property
-    def _login(self) -> Mapping[str, Any]:
-        return self.settings.login or {"token": self.cleanup.enter_context(self.root_token(self.settings.shares))}
+    def logins(self) -> LoginHistory:
+        """The logins to the cluster. If none is set, this generates a root token, and can raise VaultError."""
+        login = self.settings.login or {"token": self.cleanup.enter_context(self.root_token(self.settings.shares))}
+        return LoginHistory(login, self.settings.previous_auth)
 
     def session(self, login: Mapping[str, Any] | None = None) -> AbstractContextManager[VaultClient]:
         """Log in to the restored cluster, by default with a root token if no login is set. Raises VaultError."""
-        return auth.session(self.connection(self.nodes[0], self.settings.login_namespace), login or self._login)
+        logins = LoginHistory(login) if login else self.logins
+        return logins.session(self.connection(self.nodes[0], self.settings.login_namespace))
 
     def say(self, lines: Sequence[str]) -> None:
         """Show lines to the operator."""
@@ -234,7 +242,7 @@ def _make_redactor(settings: Settings) -> Redactor:
 
 def hide_secrets(settings: Settings, message: str) -> str:
     """Return a message without the secrets of the settings, because a server can quote them."""
-    sources = (settings.auth, *settings.stores, *settings.escrow_stores)
+    sources = (settings.auth, *settings.previous_auth, *settings.stores, *settings.escrow_stores)
     nested = [options.get(name) for options in sources for name in _SECRET_OPTIONS]
     secrets = list_values([settings.shares, settings.target_key_shares, settings.target_token, nested])
     secrets += list_values([settings.typed_token or "", settings.typed_login or ""])

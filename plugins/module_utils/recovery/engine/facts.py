@@ -18,6 +18,13 @@ class PostcheckResult(TypedDict):
     leases: list[dict[str, Any]]
 
 
+class Backups(TypedDict):
+    """Whether the recovered cluster has backups, or None if that is not known. `detail` has the next step."""
+
+    running: bool | None
+    detail: str
+
+
 class Failover(TypedDict, total=False):
     """The facts of a failover that outlive a run.
 
@@ -106,6 +113,7 @@ class State(TypedDict, total=False):
     generate_root_enabled: bool
     postcheck: PostcheckResult | None
     redundant: bool | None
+    backups: Backups | None
     quorum: dict[str, Any] | None
     survivors_served: bool
     failover: Failover | None
@@ -128,5 +136,6 @@ NEW_NODES: State = {
     "risks": None,
     "postcheck": None,
     "redundant": None,
+    "backups": None,
 }
 """The facts of a recovery that starts over, because the nodes are empty again."""

@@ -66,6 +66,7 @@ class Run(Stored):
         locks: the last results of `lock_node` or `lock_pods`, each with its host or pod in ``item``.
         locked_hosts: the hosts that the playbook has to unlock.
         host_settings: the `Operation.settings` of each host.
+        preparations: a sentence for each change of a host that touches no data. A failure reports them.
         action, seal_type, key_threshold: the plan's action, the seal of the nodes, and the key shares that they need.
     """
 
@@ -85,6 +86,7 @@ class Run(Stored):
     locked_hosts: list[str] = field(default_factory=list)
     store_locked: bool = False
     host_settings: dict[str, dict[str, str]] = field(default_factory=dict)
+    preparations: list[str] = field(default_factory=list)
     action: str | None = None
     seal_type: str | None = None
     key_threshold: int = 0

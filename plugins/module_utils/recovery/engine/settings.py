@@ -52,6 +52,8 @@ class Settings:
         production: the hosts of both sites, on which the source cluster may still run.
         has_default_store: the stores are from vault_store, and not from a variable of the recovery.
         escrow_stores: the variable vault_escrow_stores.
+        previous_auth: the variable vault_protect_previous_auth.
+        takeover: see `Context.takes_over`, which the steps ask instead.
         drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
         quorum: whether to recover the quorum. The other ``quorum_`` options are variables of the role vault_quorum.
         failover_to: the site that a failover makes active. See `for_failover`.
@@ -82,8 +84,10 @@ class Settings:
     transit_url: str | None = None
     confirm: str = ""
     origin_isolated: bool = False
+    takeover: bool | None = None
     key_shares: list[str] = field(default_factory=list)
     auth: dict[str, Any] = field(default_factory=dict)
+    previous_auth: list[dict[str, Any]] = field(default_factory=list)
     generate_root_enabled: bool = False
     target_token: str = ""
     target_key_shares: list[str] = field(default_factory=list)
@@ -184,6 +188,7 @@ class Settings:
         return replace(
             self,
             drill=True,
+            takeover=False,
             hosts=hosts,
             directory=directory,
             lock_id=lock_id,

@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 
 from ...backup.download import SNAPSHOT_API
 from ...base.errors import RecoveryError, VaultPermissionError
-from ...vault import auth, voters
+from ...vault import voters
 from ...vault.canaries import read_secrets
 from ...vault.client import VaultClient
 from ...vault.cluster import read_cluster
@@ -28,7 +28,7 @@ _HEALTH_SECONDS = 30.0
 def log_in(context: Context) -> AbstractContextManager[VaultClient]:
     """Return a session with the leader."""
     connection = context.connection(get_leader_url(context), context.settings.login_namespace)
-    return auth.session(connection, context.settings.login)
+    return context.logins.session(connection)
 
 
 def check_login(context: Context, client: VaultClient) -> None:

@@ -97,6 +97,7 @@ def _verify(journal: Journal, settings: Settings) -> Iterator[Step]:
         yield Step.ASK_TOKEN
         yield Step.PROMOTE_WITH_TOKEN
     yield Step.POSTCHECK
+    yield Step.CHECK_BACKUPS
     yield Step.WAIT_REDUNDANT
     if progress.absent:
         yield Step.NOTE_ABSENT

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ..common import canary_steps, end_steps, prompts
+from ..common import backup_steps, canary_steps, end_steps, prompts
 from ..engine.step import BaseStep, OnHosts, Prompt, Work
 from . import preflight_steps, rebuild_steps, vote_steps
 from .rebuild_steps import require
@@ -76,6 +76,7 @@ class Step(BaseStep):
     ASK_TOKEN = Work(6, need=Prompt(lambda settings: settings.typed_token))
     PROMOTE_WITH_TOKEN = Work(6, vote_steps.promote_with_token)
     POSTCHECK = Work(6, canary_steps.postcheck)
+    CHECK_BACKUPS = Work(6, backup_steps.note_backups, OnHosts("Check the backup agents", backup_steps.request_check))
     WAIT_REDUNDANT = Work(6, vote_steps.wait_redundant)
     NOTE_ABSENT = Work(6, vote_steps.note_absent)
 

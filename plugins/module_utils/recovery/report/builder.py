@@ -108,6 +108,8 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         "dynamic_canaries": data.get("dynamic_canaries") or [],
         "steps": [{**step, "detail": with_earlier_keys(step["detail"], STEP_DETAILS)} for step in steps],
     }
+    if backups := data.get("backups"):
+        record["backups"] = backups
     if failover:
         record["failover"] = {
             name: failover[name] for name in ("to", "planned", "follows", "moves", "lost", "returned")

@@ -21,6 +21,7 @@ from ...snapshot.manifest import Manifest
 from .record import RECOVERED, REDUNDANCY_STEP, CanaryRead, RecoveryRecord, Step
 from .summary import (
     advise,
+    describe_backups,
     describe_loss,
     get_kind,
     get_objective,
@@ -127,6 +128,8 @@ def _describe_snapshot_age(record: RecoveryRecord) -> str:
 
 def _collect_warnings(record: RecoveryRecord, manifest: Manifest) -> list[str]:
     messages = list(record["required_actions"])
+    if "backups" in record and not record["backups"]["running"]:
+        messages.append(f"Backups: {describe_backups(record['backups'])}")
     if record["rto_met"] is False:
         messages.append("The recovery time objective was missed.")
     if record["rpo_met"] is False:

@@ -13,7 +13,7 @@ from ...base.formats import check_format
 from ...base.untrusted import DataError, check_types
 from ...snapshot.chosen import RestoreTest
 from ...snapshot.manifest import Manifest
-from ..engine.facts import PostcheckResult
+from ..engine.facts import Backups, PostcheckResult
 
 RECORD_FORMAT = 1
 
@@ -87,6 +87,7 @@ class RecoveryRecord(TypedDict, total=False):
     rpo_met: bool | None
     rto_met: bool | None
     redundant: bool | None
+    backups: Backups
     postcheck: PostcheckResult
     secrets: list[CanaryRead]
     steps: list[Step]

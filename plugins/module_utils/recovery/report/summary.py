@@ -9,6 +9,7 @@ from ...base import textfile
 from ...base.renamed import STEP_DETAILS
 from ...base.text import escape_line, escape_markdown, markdown_row
 from ...snapshot.manifest import known_dependencies
+from ..engine.facts import Backups
 from .record import COMMAND_STEP, RECOVERED, RecoveryRecord, Step
 
 BEGIN_RESTORE = "Begin the restore"
@@ -134,6 +135,12 @@ def advise(record: RecoveryRecord) -> str:
     )
 
 
+def describe_backups(backups: Backups) -> str:
+    """Return whether the cluster has backups, with the next step."""
+    answer = {None: "not known", True: "yes", False: "NO"}[backups["running"]]
+    return f"{answer}. {backups['detail']}" if backups["detail"] else answer
+
+
 def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
     actions = record["required_actions"]
@@ -155,6 +162,8 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     not_tolerant = ": ".join(["NO", *problems[-1:]])
     redundant = {None: "not known", True: "yes", False: not_tolerant}[record["redundant"]]
     rows.append(("Tolerates the loss of a node", redundant))
+    if "backups" in record:
+        rows.append(("Backups", describe_backups(record["backups"])))
     if forced := [step["name"] for step in record["steps"] if step["detail"].get("forced")]:
         # Only with a Shamir seal is a restore forced from its beginning.
         normal = "yes, which is normal with a Shamir seal"

@@ -54,6 +54,8 @@ def _recover(journal: Journal, settings: Settings, observe: Observe) -> Iterator
     yield from _prepare_nodes(journal, observe)
     yield from _restore(journal, settings)
     yield from _verify(journal)
+    if not settings.drill:
+        yield Step.CHECK_BACKUPS
     yield Step.WAIT_REDUNDANT
     yield Step.FINISH
 

@@ -74,10 +74,13 @@ def _port(url: str) -> int:
 def note_inspection(context: Context) -> None:
     """Keep the reports of the hosts."""
     progress = context.journal.get(RestoreRun)
-    names = ("lock", "server", "data_directory", "origin_responses", "stop_problem", "error")
+    names = ("lock", "server", "data_directory", "has_agent", "origin_responses", "stop_problem", "error")
     inspected = [answer for answer in context.answers if answer["item"]["name"] == "inspect"]
     reports = {get_host(answer): {name: answer.get(name) for name in names} for answer in inspected}
     progress.reports = reports
+    changed = [host for host, report in reports.items() if (report["server"] or {}).get("changed")]
+    if changed and not context.run.check_mode:
+        context.run.preparations.append(f"This run has created audit log directories on {', '.join(changed)}.")
     progress.is_half_initialized = _is_half_initialized(context)
     can_stop_all = not any(report["stop_problem"] for report in reports.values())
     progress.controls = len(reports) == len(context.nodes) and can_stop_all

@@ -277,7 +277,9 @@ def _identify(context: Context) -> None:
     if state.get("restore") and is_same and is_unknown and can_log_in:
         # If this fails, the cluster stays unknown, and the plan refuses it.
         with suppress(CustodesError), ExitStack() as stack:
-            login = settings.login or {"token": stack.enter_context(context.root_token(settings.shares, False))}
+            login = None
+            if not settings.login:
+                login = {"token": stack.enter_context(context.root_token(settings.shares, False))}
             if cluster_id := identify(stack.enter_context(context.session(login)), Path(state["chosen"]["path"])):
                 context.record("Identify the restored cluster", {"restored_cluster_id": cluster_id})
 

@@ -5,9 +5,9 @@
 
 from __future__ import annotations
 
-from ..common import canary_steps, end_steps, prompts, redundancy_steps
+from ..common import backup_steps, canary_steps, end_steps, prompts, redundancy_steps
 from ..engine.step import BaseStep, OnHosts, Prompt, Work
-from . import data_steps, escrow_steps, host_steps, preflight_steps, verify_steps
+from . import data_steps, escrow_steps, host_steps, preflight_steps, succession, verify_steps
 
 TITLES = {
     1: "Choose the snapshot",
@@ -91,6 +91,7 @@ class Step(BaseStep):
     READ_AGAIN = Work(6, verify_steps.read_again)
     ISSUE_CREDENTIALS = Work(6, canary_steps.issue_credentials)
     POSTCHECK = Work(6, canary_steps.postcheck)
+    CHECK_BACKUPS = Work(6, backup_steps.note_backups, OnHosts("Check the backup agents", succession.request_backups))
     WAIT_REDUNDANT = Work(6, redundancy_steps.wait_redundant)
 
     FINISH = Work(7, end_steps.finish)
