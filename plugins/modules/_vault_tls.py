@@ -69,6 +69,11 @@ chain:
   returned: success
   type: str
   sample: "-----BEGIN CERTIFICATE-----\n..."
+join_name:
+  description: The C(leader_tls_servername) that all C(retry_join) blocks have, or an empty string.
+  returned: success
+  type: str
+  sample: vault.example.com
 requests:
   description: Signing requests in PEM. The first has all names, and the last only O(names).
   returned: if O(names) is set
@@ -105,7 +110,8 @@ def main() -> None:
         url = options["url"] or ""
         server = find_server_unit(module.run_program, options["service"], urlsplit(url).port or 8200)[0]
         listener = tls_reload.find_listener(server, url)
-        result: dict[str, object] = {"changed": False, "url": listener.url, "chain": tls_reload.read_chain(listener)}
+        result: dict[str, object] = {"changed": False, "url": listener.url, "join_name": listener.join_name}
+        result["chain"] = tls_reload.read_chain(listener)
         if options["names"]:
             result["requests"] = tls_files.create_requests(listener.files, options["names"], options["optional_names"])
         if options["chain"]:

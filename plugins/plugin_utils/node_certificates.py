@@ -27,9 +27,14 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import
 
 def read_trusted(variables: Mapping[str, Any]) -> str:
     """Return the CAs that may issue a node's real certificate, in PEM. Raises CustodesError."""
+    return read_ca_files(variables) or _read_system_bundle()
+
+
+def read_ca_files(variables: Mapping[str, Any]) -> str:
+    """Return the operator's and the kit's CAs without a temporary one, or "". Raises CustodesError."""
     paths = [_get_path(variables, name) for name in ("vault_server_ca_cert", "vault_recovery_ca_cert")]
     bundles = [read_certificates(Path(path)).decode() for path in paths if path]
-    return drop_temporary("".join(bundles)) or _read_system_bundle()
+    return drop_temporary("".join(bundles))
 
 
 def read_operator_certificate(

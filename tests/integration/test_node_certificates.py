@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, format_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import tls_files, tls_reload
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import find_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import own_pki
@@ -18,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from lab.pki import Authority
+from lab.playbook import Playbook
 
 HOUR = 3600
 
@@ -140,4 +142,47 @@ def test_rolls_back_a_certificate_that_the_server_does_not_load(world):
     with pytest.raises(TlsError):
         tls_reload.replace_certificate(world.listener, world.old, world.root, timeout=0)
     assert file.read_text() == before
+    assert world.is_serving()
+
+
+@pytest.fixture
+def rehearsal(lab, world, tmp_path):
+    """Provide the playbook in a simulated kit, which describes other hosts and lacks the temporary CA."""
+    kit = tmp_path / "kit"
+    kit.mkdir()
+    (kit / "kit.json").write_text('{"cluster_id": "production"}')
+    (kit / "servers.json").write_text(format_servers(SavedServers(own_pki=world.pki)))
+    (kit / "ca.pem").write_text(world.root)
+    before = {file: file.read_bytes() for file in kit.iterdir()}
+    name, inventory = "playbooks/install_vault_certificates.yml", lab.inventory(world.cluster)
+    yield Playbook({"vault_recovery_ca_cert": "ca.pem"}, tmp_path / "run", inventory, name, {"PWD": str(kit)})
+    assert {file: file.read_bytes() for file in kit.iterdir()} == before
+
+
+def test_the_playbook_lets_the_own_pki_sign(world, rehearsal):
+    run = rehearsal.run("-vvv", vault_recovery_pki_token=world.sign_token)
+    assert run.rc == 0, run.output
+    assert world.sign_token not in run.output
+    world.trust_only(world.root)
+    assert world.is_serving()
+
+
+@pytest.mark.extra
+def test_the_playbook_installs_the_files_of_another_ca_except_in_check_mode(world, rehearsal, tmp_path):
+    authority = Authority(tmp_path / "tls", "another CA")
+    key = authority.issue("vault-1")[1].read_text()
+    files = ["-e", "vault_server_tls_cert=../tls/{{inventory_hostname}}.pem"]
+    files += [
+        "-e",
+        "vault_server_tls_key=../tls/{{inventory_hostname}}.key",
+        "-e",
+        "vault_server_ca_cert=../tls/ca.pem",
+    ]
+    run = rehearsal.run("--check", *files)
+    assert run.rc == 0, run.output
+    assert world.is_serving()
+    run = rehearsal.run("-vvv", *files)
+    assert run.rc == 0, run.output
+    assert key.splitlines()[2] not in run.output
+    world.trust_only(authority.ca_file.read_text())
     assert world.is_serving()

@@ -17,6 +17,7 @@ from ..base.files import read_json
 from ..base.formats import check_format
 from ..base.untrusted import DataError, check_types
 from ..node.saved_server import Entry, Kind, SavedServer, select
+from ..pki.own_pki import OwnPki
 
 FILE = "servers.json"
 FORMAT = 1
@@ -34,11 +35,15 @@ _FIELDS = {"large": ("sha256", "size", "machine"), "parent": (), "directory": ()
 
 @dataclass(frozen=True)
 class SavedServers:
-    """The servers by inventory name, the reason for each other host, and the checksums of the uploaded files."""
+    """The servers by inventory name, the reason for each other host, and the checksums of the uploaded files.
+
+    `own_pki` is the mount of this cluster that has issued the certificates of the servers.
+    """
 
     servers: dict[str, SavedServer] = field(default_factory=dict)
     unsaved: dict[str, str] = field(default_factory=dict)
     stored: list[str] = field(default_factory=list)
+    own_pki: OwnPki | None = None
 
     def list_unstored(self) -> list[str]:
         """Return the paths of the programs and plugins that the operator must bring."""
@@ -80,9 +85,11 @@ def read_servers(kit: Path) -> SavedServers:
             check_types(content.get(name), schema, name)
         for server in content["servers"].values():
             _check_server(server)
+        if content.get("own_pki") is not None:
+            _check_type(content["own_pki"], OwnPki, "own_pki")
     except DataError as error:
         raise FileError(f"Cannot read {path}: {error}. Nothing was changed. Use another copy of the kit.") from error
-    return SavedServers(content["servers"], content["unsaved"], content["stored"])
+    return SavedServers(content["servers"], content["unsaved"], content["stored"], content.get("own_pki"))
 
 
 def _check_server(server: SavedServer) -> None:

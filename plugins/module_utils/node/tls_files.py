@@ -9,14 +9,15 @@ import os
 import re
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from ..base import service_paths
 from ..base.errors import FileError, TlsError
 from ..base.owned_files import Change, Content
 from ..base.untrusted import MAX_BYTES
 from ..pki.node_names import drop_temporary, list_choices, split_certificates
-from ..vault.configuration import Configuration, is_true
+from ..vault.configuration import Configuration
+from .listeners import Listener, list_tcp_listeners
 from .tls_keys import create_key, create_request
 
 _KEY = re.compile(r"(?s)-----BEGIN [A-Z ]{0,20}PRIVATE KEY-----.{1,20000}?PRIVATE KEY-----")
@@ -38,30 +39,35 @@ class TlsFiles(NamedTuple):
     gid: int
 
 
-def list_listeners(config: Configuration, directory: str) -> dict[str, Pair]:
-    """Return the files of each listener with TLS, by its address. The server works in `directory`."""
-    listeners = {}
-    for stanza in config.list_stanzas("listener"):
-        paths = [stanza.options.get(name) for name in ("tls_cert_file", "tls_key_file")]
-        if all(paths) and not is_true(stanza.options.get("tls_disable")):
-            address = str(stanza.options.get("address") or "127.0.0.1:8200")
-            listeners[address] = _make_pair(directory, *paths)
-    return listeners
+def get_pair(listener: Listener, directory: str) -> Pair:
+    """Return the files of a listener with TLS. The server works in `directory`."""
+    return _make_pair(directory, listener.get("tls_cert_file"), listener.get("tls_key_file"))
 
 
 def find_files(config: Configuration, directory: str, uid: int, gid: int) -> TlsFiles:
     """Return the files of the listeners and of retry_join. Without TLS, there is no pair."""
-    pairs = list(list_listeners(config, directory).values())
-    joins = [join for join in config.raft_options.get("retry_join", []) if isinstance(join, dict)]
+    listeners = [listener for listener in list_tcp_listeners(config) if listener.has_tls]
+    pairs = [get_pair(listener, directory) for listener in listeners]
+    joins = _list_joins(config)
     ca_files = [join.get("leader_ca_cert_file") for join in joins]
     for join in joins:
         paths = [join.get(name) for name in ("leader_client_cert_file", "leader_client_key_file")]
         if all(paths):
             pairs.append(_make_pair(directory, *paths))
             # The listeners must accept the certificates with which the other nodes join.
-            ca_files += [stanza.options.get("tls_client_ca_file") for stanza in config.list_stanzas("listener")]
+            ca_files += [listener.get("tls_client_ca_file") for listener in listeners]
     ca_paths = {os.path.join(directory, path) for path in ca_files if path}
     return TlsFiles(list(dict.fromkeys(pairs)), sorted(ca_paths), uid, gid)
+
+
+def find_join_name(config: Configuration) -> str:
+    """Return the one name that retry_join expects in the certificates of all other nodes, or ""."""
+    names = {str(join.get("leader_tls_servername", "")) for join in _list_joins(config)}
+    return names.pop() if len(names) == 1 else ""
+
+
+def _list_joins(config: Configuration) -> list[dict[str, Any]]:
+    return [join for join in config.raft_options.get("retry_join", []) if isinstance(join, dict)]
 
 
 def _make_pair(directory: str, *paths: object) -> Pair:

@@ -18,46 +18,48 @@ from ..base.errors import TlsError
 from ..pki.node_names import is_temporary, split_certificates
 from ..vault.products import read_variable
 from . import tls_files
+from .listeners import Listener, is_loopback, list_tcp_listeners
 from .server_config import read_configuration
 from .server_process import ServerProcess
 
 _WILDCARDS = {"": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": "localhost"}  # noqa: S104 - nothing listens here
 
 
-class Listener(NamedTuple):
+class RunningListener(NamedTuple):
     """The listener that clients reach at `url`, and this host at `target`. `files` has the files to replace."""
 
     pid: int
     url: str
     target: tuple[str, int]
     files: tls_files.TlsFiles
+    join_name: str
 
 
-def find_listener(server: ServerProcess, url: str = "") -> Listener:
+def find_listener(server: ServerProcess, url: str = "") -> RunningListener:
     """Return the listener of a URL, by default of the server's api_addr. Raises CustodesError."""
     if not os.path.samefile(f"/proc/{server.pid}/root", "/"):
         raise _refuse("the server runs in a container", "Replace its files yourself, and send it SIGHUP")
     config = read_configuration(server)
-    listeners = tls_files.list_listeners(config, server.directory)
+    listeners = [listener for listener in list_tcp_listeners(config) if listener.has_tls]
     if not listeners:
-        raise _refuse("no listener uses tls_cert_file", "Enable TLS in the server's configuration")
+        raise _refuse("no listener uses TLS", "Enable TLS in the server's configuration")
     url = url or read_variable(server.environment, "API_ADDR") or config.api_addr
     if not url or "{{" in url:
         raise _refuse("the server has no literal api_addr", "Set vault_api_addr for this host")
-    address = max(listeners, key=lambda address: _rank(address, url))
-    host, _colon, port = address.rpartition(":")
-    host = str(urlsplit(url).hostname) if "{{" in host else host.strip("[]")
+    chosen = max(listeners, key=lambda listener: _rank(listener, url))
+    host = str(urlsplit(url).hostname) if "{{" in chosen.host else chosen.host.strip("[]")
     files = tls_files.find_files(config, server.directory, server.uid, server.groups[0])
-    main = listeners[address]
+    main = tls_files.get_pair(chosen, server.directory)
     others = [pair for pair in files.pairs if pair != main and _follows(pair, main)]
-    return Listener(server.pid, url, (_WILDCARDS.get(host, host), int(port)), files._replace(pairs=[main, *others]))
+    target = (_WILDCARDS.get(host, host), chosen.port)
+    return RunningListener(
+        server.pid, url, target, files._replace(pairs=[main, *others]), tls_files.find_join_name(config)
+    )
 
 
-def _rank(address: str, url: str) -> tuple[bool, ...]:
+def _rank(listener: Listener, url: str) -> tuple[bool, ...]:
     parts = urlsplit(url)
-    has_port = address.endswith(f":{parts.port or 443}")
-    is_local = address.startswith(("127.", "localhost:", "[::1]"))
-    return address == parts.netloc, has_port, not is_local
+    return listener.port == (parts.port or 443), listener.host == parts.hostname, not is_loopback(listener.host)
 
 
 def _follows(pair: tls_files.Pair, main: tls_files.Pair) -> bool:
@@ -66,7 +68,7 @@ def _follows(pair: tls_files.Pair, main: tls_files.Pair) -> bool:
     return pair.key == main.key or is_temporary(text) or text == tls_files.read_text(main.certificate)
 
 
-def read_chain(listener: Listener) -> str:
+def read_chain(listener: RunningListener) -> str:
     """Return the certificates in the listener's file. Raises TlsError if a replacement could not be verified."""
     try:
         _fetch_certificate(listener)
@@ -77,7 +79,7 @@ def read_chain(listener: Listener) -> str:
 
 
 def replace_certificate(
-    listener: Listener, chain: str, ca: str, key: str = "", *, check_mode: bool = False, timeout: float = 20.0
+    listener: RunningListener, chain: str, ca: str, key: str = "", *, check_mode: bool = False, timeout: float = 20.0
 ) -> bool:
     """Make the server use a certificate, or roll back. Return whether anything changes. Raises CustodesError.
 
@@ -105,20 +107,20 @@ def replace_certificate(
     return True
 
 
-def _reload(listener: Listener) -> None:
+def _reload(listener: RunningListener) -> None:
     # The next handshake reports a server that has ended.
     with suppress(ProcessLookupError):
         os.kill(listener.pid, signal.SIGHUP)
 
 
-def _find_problem(listener: Listener, expected: bytes) -> str:
+def _find_problem(listener: RunningListener, expected: bytes) -> str:
     try:
         return "" if _fetch_certificate(listener) == expected else "the server presents another certificate"
     except OSError as error:
         return f"the TLS handshake fails ({error})"
 
 
-def _fetch_certificate(listener: Listener) -> bytes | None:
+def _fetch_certificate(listener: RunningListener) -> bytes | None:
     # The caller compares the certificate itself, and no request is sent.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False

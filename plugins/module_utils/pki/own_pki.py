@@ -108,6 +108,15 @@ def _describe(mount: str, roles: list[str], leaf: x509.Certificate) -> OwnPki:
     return {"mount": mount, "roles": roles, "ttl": int(lifetime.total_seconds()), "common_name": common_name}
 
 
+def choose_role(path: str, saved: OwnPki | None) -> OwnPki:
+    """Return the PKI with the role that the operator names as ``MOUNT/sign/ROLE``. Raises TlsError."""
+    mount, _verb, role = path.strip("/ ").rpartition("/sign/")
+    if not mount:
+        raise TlsError(f"Cannot use vault_recovery_pki_path: {path!r} does not have the form MOUNT/sign/ROLE.")
+    ttl, common_name = (saved["ttl"], saved["common_name"]) if saved else (0, "")
+    return {"mount": f"{mount}/", "roles": [role], "ttl": ttl, "common_name": common_name}
+
+
 def list_sign_paths(pki: OwnPki) -> list[str]:
     """Return the paths of which the operator's token must be able to update one."""
     return [f"{pki['mount']}sign/{role}" for role in pki["roles"]]
