@@ -167,8 +167,8 @@
           custodes.security_dr.vault_protection:
             step: prove
             options: "{{ __vault_protect_prepared.proof }}"
-          delegate_to: "{{ __vault_protect_prepared.proof.host }}"
-          become: "{{ __vault_protect_prepared.proof.host != 'localhost' }}"
+          delegate_to: "{{ __vault_protect_prepared.proof.host | default('localhost') }}"
+          become: "{{ __vault_protect_prepared.proof.host | default('localhost') != 'localhost' }}"
           register: __vault_protect_proof
           no_log: true
 

@@ -57,3 +57,13 @@
         protect: ansible-playbook -i inventory custodes.security_dr.protect_vault -e vault_kit_directory=auto-kit
         administrator: "{{ lab_estate.environment | combine({'VAULT_TOKEN': lab_estate.administrator_token}) }}"
       when: lab_extra
+
+    - name: End the backups, and verify that a second run has nothing to remove
+      lab_type:
+        command: ansible-playbook -i inventory custodes.security_dr.protect_vault -e vault_protect_state=absent
+        chdir: "{{ lab_home }}"
+        env: "{{ lab_estate.environment }}"
+        answers: "{{ item }}"
+      # The second run fails if it asks.
+      loop: [{To end the backups: prod}, {}]
+      when: lab_extra
