@@ -29,6 +29,13 @@
       run_once: true # noqa: run-once[task]
       tags: always
 
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        __kit_store_snapshot: latest
+        # A key that the store refuses is a result of the assessment.
+        __kit_store_required: false
+
     - name: Find the active site
       ansible.builtin.import_tasks: tasks/active_site.yml
 

@@ -13,6 +13,7 @@
 # vault_protect_confirm  Name of the cluster, to confirm `absent` without a terminal.
 # vault_protect_prove_again  Restore a new snapshot although an earlier one is proven. Default: false.
 # vault_protect_test_on_nodes  With auto-unseal, restore a snapshot every night in a sandbox on a standby node. Default: true.
+# vault_protect_save_program  Upload the server's program and plugins to the store. Default: true.
 # vault_kit_store_credentials  Key with which the kit reads the store, or `ask`. Default: that of the last run, or the agent's key.
 # vault_kit_directory  Directory on the controller for the recovery kit. Default: the kit that the run is inside of, or else vault-kit.
 # vault_failover_command  With a second site, the command of fail_over_vault, for the kit. Default: that of the last run.
@@ -146,6 +147,21 @@
               Cannot set up the snapshots: see the error above. Each host has its previous configuration again, and the kit holds the
               logins that this run has created. Fix the cause, and run the playbook again. If the plan has issued a secret ID, then replace
               your copies of the kit.
+
+- name: Save the servers, so that the kit can rebuild them
+  hosts: "{{ ['localhost'] + __vault_protect_saved if __vault_protect_plan.continues | default(false) and __vault_protect_saved else '!all' }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  vars:
+    __vault_protect_plan: "{{ hostvars['localhost'].__vault_protect_prepared | default({}) }}"
+    __vault_protect_saved: "{{ __vault_protect_plan.controller.nodes + __vault_protect_plan.controller.agents }}"
+  tasks:
+    - name: Save the servers
+      ansible.builtin.import_tasks: tasks/save_servers.yml
+      vars:
+        __save_servers_plan: "{{ __vault_protect_plan.controller }}"
+        __save_servers_nodes: "{{ __vault_protect_plan.controller.nodes }}"
+        __save_servers_agents: "{{ __vault_protect_plan.controller.agents }}"
 
 - name: Finish on the controller
   hosts: localhost

@@ -16,6 +16,11 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        __kit_store_snapshot: latest
+
     - name: Find the active site
       ansible.builtin.import_tasks: tasks/active_site.yml
       vars:

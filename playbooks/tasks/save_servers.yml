@@ -1,27 +1,49 @@
 ---
-# Saves the server of each host in __vault_saved_server, for collect_servers in kit/servers.py. No task fails.
-# Import this file as root on the nodes, after their agents are installed.
+# Saves the servers in the kit and their programs in the store, and records the kit there. No task fails.
+# Import this file in a play on localhost and the hosts, after their agents are installed.
 #
-# __save_servers_audit_logs  Paths of the cluster's audit logs.
+# __save_servers_plan  The fields kit, kit_directory, kit_password and connection of ControllerPlan in protection/work.py.
+# __save_servers_nodes, __save_servers_agents  The hosts with a running server, and those with a snapshot agent.
+- name: Save the servers
+  vars:
+    __save_servers_remembered: "{{ vault_protect_agent.variables | default({}) }}"
+    __save_servers_agent: "{{ vault_snapshot_name | default(__save_servers_remembered.vault_snapshot_name) | default('') }}"
+  block:
+    - name: Describe the server without its secrets
+      custodes.security_dr._vault_server_step:
+        step: capture
+        options:
+          service: "{{ __save_servers_plan.kit.hosts[inventory_hostname].vault_recovery_service | default('') }}"
+          port: "{{ __save_servers_plan.kit.hosts[inventory_hostname].vault_api_addr | urlsplit('port') | default(8200, true) }}"
+          audit_logs: "{{ __save_servers_plan.kit.audit_logs }}"
+          agent_name: "{{ __save_servers_agent }}"
+      become: true
+      register: __save_servers_captured
+      when: inventory_hostname in __save_servers_nodes
 
-- name: Describe the server without its secrets
-  custodes.security_dr._vault_server_step:
-    step: capture
-    options:
-      service: "{{ vault_recovery_service | default('') }}"
-      port: "{{ vault_api_addr | default('') | custodes.security_dr.server_address | urlsplit('port') | default(8200, true) }}"
-      audit_logs: "{{ __save_servers_audit_logs | default([]) }}"
-      agent_name: "{{ vault_snapshot_name | default('') }}"
-  register: __save_servers_captured
+    - name: Store the server's program and plugins
+      custodes.security_dr._vault_server_step:
+        step: upload
+        options:
+          captured: __save_servers_captured
+          agent_name: "{{ __save_servers_agent }}"
+          is_wanted: "{{ vault_protect_save_program | default(__save_servers_remembered.vault_protect_save_program) | default(true) | bool }}"
+          reads_back: "{{ vault_protect_prove_again | default(false) | bool }}"
+      become: true
+      register: __vault_saved_server
+      # Hosts that share a store must not upload the same file simultaneously.
+      throttle: 1
+      when: inventory_hostname in __save_servers_nodes
 
-- name: Store the server's program and plugins
-  custodes.security_dr._vault_server_step:
-    step: upload
-    options:
-      captured: __save_servers_captured
-      agent_name: "{{ vault_snapshot_name | default('') }}"
-      is_wanted: "{{ vault_protect_save_program | default(true) | bool }}"
-      reads_back: "{{ vault_protect_prove_again | default(false) | bool }}"
-  register: __vault_saved_server
-  # Hosts that share a store must not upload the same file simultaneously.
-  throttle: 1
+    - name: Write the saved servers to the recovery kit
+      custodes.security_dr._vault_kit_servers:
+        hosts: "{{ __save_servers_nodes }}"
+      register: __save_servers_written
+      when: inventory_hostname == 'localhost'
+
+    - name: Record in the store which cluster the kit describes
+      custodes.security_dr._vault_kit_record:
+        name: "{{ __save_servers_agent }}"
+        record: "{{ hostvars['localhost'].__save_servers_written.record }}"
+      become: true
+      when: inventory_hostname in __save_servers_agents and hostvars['localhost'].__save_servers_written.record is defined

@@ -7,7 +7,6 @@
 #   ca_cert, tls_server_name, resolve  Options with which the controller reaches the nodes now. Default: vault_recovery_ca_cert and so on.
 #   kit_password  Needed only if the kit does not know its password.
 #   store_credentials, kit_store_credentials  Other keys of the first store: that of the agents, and one that only reads.
-#   files  Text of further unencrypted files of the kit, by their name.
 #   only_follows  For a new CA: install no agent, and change nothing unless the nodes have agents and are those of the kit.
 #
 # Result: __vault_takeover_result of localhost, with `snapshot`, `problem` and `notes`. No task fails the play.
@@ -51,6 +50,14 @@
       become: true
       register: __vault_snapshot_install
       when: inventory_hostname in __vault_takeover_plans
+
+    - name: Save the new servers
+      ansible.builtin.import_tasks: save_servers.yml
+      vars:
+        __save_servers_plan: "{{ hostvars['localhost'].__vault_takeover_prepared }}"
+        __save_servers_nodes: "{{ __vault_takeover.nodes | list }}"
+        __save_servers_agents: "{{ __vault_takeover_plans | list }}"
+      when: hostvars['localhost'].__vault_takeover_prepared.kit is defined
 
 - name: Find out whether the backups run
   custodes.security_dr._vault_takeover:

@@ -85,9 +85,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return discovery.connect_from_kit(given, kit, addresses, os.environ)
 
     def _find_backup(self, vault: Mapping[str, Any], directory: Path) -> Backup:
-        if given := self._read_stores("vault_store"):
-            known = self._read_stores(*_RECOVERY_STORES) if self._is_in_kit else []
-            return Backup([discovery.complete(store, known) for store in given])
+        # In a kit, tasks/kit_store.yml has already applied vault_store.
+        if not self._is_in_kit and (given := self._read_stores("vault_store")):
+            return Backup(given)
         if of_recovery := self._read_stores(*_RECOVERY_STORES):
             return Backup(of_recovery, self._read("vault_recovery_rpo"))
         inspections = self._read_from_nodes("__assess_agent")

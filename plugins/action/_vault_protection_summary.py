@@ -82,7 +82,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         plan = self._plan
         kit = CurrentKit(self._templar, self._variables, plan.kit_directory)
         result = kit.write(plan.kit_password, plan.kit, check_mode=self._task.check_mode)
-        return {**result, "notes": [*kit.advise_on_copies(plan.kit_password, plan.kit_before), *result["notes"]]}
+        earlier = self._variables.get("__save_servers_written", {}).get("notes", ())
+        notes = [*kit.advise_on_copies(plan.kit_password, plan.kit_before), *earlier, *result["notes"]]
+        return {**result, "notes": list(dict.fromkeys(notes))}
 
     def _assess(self) -> dict[str, Any]:
         plan, args = self._plan, self._args

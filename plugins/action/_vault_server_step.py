@@ -86,5 +86,5 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
 
 def _list_large_files(captured: Mapping[str, Any]) -> dict[str, str]:
-    entries = captured["server"]["entries"] if captured["server"] else []
+    entries = captured["server"]["entries"] if captured.get("server") else []
     return {entry["sha256"]: entry["path"] for entry in select(entries, "large")}

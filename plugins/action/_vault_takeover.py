@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import asdict, replace
+from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleError
@@ -15,16 +16,25 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_protection import SiteReader, add_packages
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    CustodesError,
+    FileError,
+    ProtectionError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.store_access import VARIABLE
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import SPARE
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import LOGINS
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize_takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import RECOVERY
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set, to_plain
 
-SPEC: dict[str, dict[str, Any]] = {"step": {"type": "str", "required": True, "choices": ["prepare", "report"]}}
+SPEC: dict[str, dict[str, Any]] = {"step": {"type": "str", "required": True, "choices": ["ask", "prepare", "report"]}}
+_PASSWORD_QUESTION = "Password of the recovery kit, to update it. Leave it empty to skip"  # noqa: S105 - a question
 _SECRETS = ("kit_password", "store_credentials", "kit_store_credentials")
 
 
@@ -41,11 +51,32 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         args, self._variables = self.validate_argument_spec(argument_spec=SPEC)[1], task_vars or {}
         if args["step"] == "report":
             return self._report()
+        if args["step"] == "ask":
+            return {"changed": False, "secrets": self._ask()}
         request = to_plain(self._templar.template(self._variables["__vault_takeover"]))
         try:
             return {} if self._task.check_mode else self._prepare(request)
         except (CustodesError, AnsibleError, ValueError) as error:
             return {"problem": hide(str(error), request, [request.get(name) for name in _SECRETS])}
+
+    def _ask(self) -> dict[str, Any]:
+        """Return the secrets of the request. A gap is only a warning, because the data must come back in any case."""
+        kit, secrets = CurrentKit(self._templar, self._variables), {}
+        try:
+            password = kit.find_password()
+            while kit.read(None)["exists"] and not password and (typed := ask(_PASSWORD_QUESTION, True)):
+                password = kit.find_password(typed)
+            if password:
+                given = read_set(self._variables["hostvars"]["localhost"], ("vault_recovery_store", VARIABLE))
+                keys = takeover.choose_keys(kit.read(password)["variables"], given, partial(ask, is_secret=True))
+                secrets = {"kit_password": password, **keys}
+            gaps = kit.list_takeover_gaps(password, has_writing_key="store_credentials" in secrets)
+            problem = " ".join(gap.value for gap in gaps)
+        except (FileError, AnsibleError) as error:
+            problem = str(error)
+        if problem:
+            Display().warning(f"The takeover will be incomplete, so run protect_vault afterward. {problem}")
+        return secrets
 
     def _prepare(self, request: Mapping[str, Any]) -> dict[str, Any]:
         kit = CurrentKit(self._templar, self._variables)
@@ -64,11 +95,17 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             raise ProtectionError(takeover.Gap.PASSWORD.value)
         keys = request.get("store_credentials") or {}, request.get("kit_store_credentials") or {}
         work = takeover.plan_takeover(site, kit.read(password)["variables"], *keys)
-        updated = _update(kit, password, {**work.kit, "files": request.get("files") or {}})
+        updated = _update(kit, password, work.kit)
+        variables = work.kit["variables"]
+        login = variables.get(LOGINS[SPARE]) or variables[LOGINS[RECOVERY]]
         add_packages(work.hosts, site)
         return {
             "changed": updated["changed"],
             "hosts": {name: asdict(plan) for name, plan in work.hosts.items()},
+            "kit": work.kit,
+            "kit_directory": str(kit.path),
+            "kit_password": password,
+            "connection": {**site.admin, **login},
             "notes": [*work.notes, *updated["notes"]],
             "problem": f"{work.problem} {updated['problem']}".strip(),
         }

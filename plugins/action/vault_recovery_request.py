@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 import shlex
 import time
+from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
@@ -16,6 +18,7 @@ from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action import hidden_command
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.rebuild_host import RebuildHost
 
 _DATA = {"path": "data_path"}
 _BACKUP = {**_DATA, "wait_timeout": "stop_timeout"}
@@ -29,6 +32,7 @@ _MODULES: dict[str, tuple[str, dict[str, str]]] = {
     "set_aside": ("vault_raft_data_backup", _BACKUP),
     "copy": ("vault_raft_data_backup", _BACKUP),
     "check_backup": ("_vault_recovered_backup", {}),
+    "replace_certificate": ("_vault_tls", {"service": "service"}),
     "write_peers": ("vault_raft_peers_json", _DATA),
 }
 """The module of an operation, and the host's setting for each option that the operation does not set."""
@@ -36,7 +40,11 @@ _OPEN_SECONDS = 30.0
 """Seconds for Vault to open its database after its start command has returned."""
 _MAX_OUTPUT_LENGTH = 500
 SPEC: dict[str, dict[str, Any]] = {
-    "name": {"type": "str", "required": True, "choices": [*_MODULES, "await_data", "stop", "start", "unlock"]},
+    "name": {
+        "type": "str",
+        "required": True,
+        "choices": [*_MODULES, "rebuild", "await_data", "stop", "start", "unlock"],
+    },
     "options": {"type": "dict", "default": {}},
     "host": {"type": "dict", "required": True},
 }
@@ -77,6 +85,8 @@ class ActionModule(hidden_command.ActionModule):
         self, name: str, options: dict[str, Any], host: dict[str, Any], task_vars: dict[str, Any] | None
     ) -> dict[str, Any]:
         """Perform one operation, and return its result. Raises AnsibleError."""
+        if name == "rebuild":
+            return self._rebuild(options, host, task_vars or {})
         if name == "stop":
             return self.run_hidden(str(host["stop_command"]).strip() or "false")
         if name == "start":
@@ -105,6 +115,16 @@ class ActionModule(hidden_command.ActionModule):
             if value not in (None, "")
         }
         return {**self._execute_module(f"custodes.security_dr.{module}", options, task_vars=task_vars), **extra}
+
+    def _rebuild(self, options: dict[str, Any], host: dict[str, Any], task_vars: dict[str, Any]) -> dict[str, Any]:
+        def call(step: str, job: Mapping[str, Any]) -> dict[str, Any]:
+            arguments = {"step": step, "job": job}
+            result = self._execute_module("custodes.security_dr._vault_server_host", arguments, task_vars=task_vars)
+            return {name: value for name, value in result.items() if name != "invocation"}
+
+        lock = partial(self.perform, "lock", host=host, task_vars=task_vars)
+        name, loader = self._task.delegate_to, self._task.get_loader()
+        return RebuildHost(name, task_vars, self._connection, loader, call, lock).perform(options)
 
     def _check_stop(self, command: str) -> str:
         """Return why the stop command cannot work, without running it. Of another command, only the login is known."""

@@ -27,16 +27,25 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recove
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import discovery, opening
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal, hide_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import (
+    Context,
+    Terminal,
+    hide_secrets,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.loop import Answers
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
     Host,
     Settings,
     normalize_lists,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import survey
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import RebuildRun
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import is_in_date_folder
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
     STORES_SPEC,
@@ -51,6 +60,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.active_
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import read_variable
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
 SPEC: dict[str, dict[str, Any]] = {
     "options": {"type": "dict", "required": True},
@@ -86,7 +96,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """Run the task."""
         super().run(tmp, task_vars)
         args = self.validate_argument_spec(argument_spec=SPEC)[1]
-        previous, terminal = args["previous"], Terminal(Display().display, Display().warning)
+        previous = args["previous"]
         if HVAC_IMPORT_ERROR is not None:
             return {"failed": True, "msg": missing_required_lib("hvac")}
         if previous and previous.get("ended"):
@@ -96,25 +106,43 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         try:
             settings = read_settings(self._add_common_store(args["options"]), task_vars or {})
             settings = replace(settings, escrow_stores=self._read_optional_stores("vault_escrow_stores"))
-            answers, hostvars = args["answers"], (task_vars or {}).get("hostvars", {})
-            if previous is None and (hosts := discovery.list_hosts_to_ask(settings)):
-                request = discovery.request_reports(hosts, hostvars)
-                return {"changed": False, "ended": False, "is_discovering": True, "request": request}
-            if previous and previous.get("is_discovering"):
-                settings = discovery.complete_hosts(settings, answers, hostvars)
-                previous = None
-            if previous is None:
-                context = opening.start(settings, terminal, self._task.check_mode)
-            else:
-                context = opening.resume(settings, terminal, previous)
-            through = args["through"] or args["previous"]["through"]
-            return procedures.advance(context, through, answers)
+            begun = self._begin(settings, previous, args["answers"], task_vars or {})
+            through = args["through"] or previous["through"]
+            if isinstance(begun, Context):
+                return procedures.advance(begun, through, args["answers"])
+            return {"changed": False, "ended": False, "again": True, "through": through, **begun}
         except CustodesError as error:
             return {"failed": True, "msg": hide_secrets(settings, str(error)), "error_type": type(error).__name__}
         except Exception as error:
             # Ansible prints the message of an unexpected exception without masking anything.
             error.args = tuple(hide_secrets(settings, item) if isinstance(item, str) else item for item in error.args)
             raise
+
+    def _begin(
+        self, settings: Settings, previous: Mapping[str, Any] | None, answers: Answers, variables: Mapping[str, Any]
+    ) -> Context | dict[str, Any]:
+        """Return the run, or the request whose answers it needs before it knows its nodes."""
+        terminal, hostvars = Terminal(Display().display, Display().warning), variables.get("hostvars", {})
+        rebuild = RebuildRun()
+        if previous is None:
+            saved = _read_saved_servers(variables)
+            if saved.servers and survey.may_be_blank(settings):
+                return {"is_surveying": True, "request": survey.request_survey(settings, saved.servers, hostvars)}
+        elif previous.get("is_surveying"):
+            if survey.finds_blank_host(answers):
+                saved = _read_saved_servers(variables)
+                rebuild = RebuildRun(saved.servers, saved.stored, saved.own_pki)
+                settings = survey.accept_hosts(settings, rebuild, to_plain(answers), hostvars)
+        elif previous.get("is_discovering"):
+            settings = discovery.complete_hosts(settings, answers, hostvars)
+        else:
+            return opening.resume(settings, terminal, previous)
+
+        if hosts := discovery.list_hosts_to_ask(settings):
+            return {"is_discovering": True, "request": discovery.request_reports(hosts, hostvars)}
+        context = opening.start(settings, terminal, self._task.check_mode)
+        context.journal.put(rebuild)
+        return context
 
     def _add_common_store(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
         """Return the options with vault_store, which is read only if the recovery needs a store and has none."""
@@ -145,6 +173,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         # On macOS, a forked process crashes if it reads the system's proxy settings.
         if sys.platform == "darwin" and not getproxies_environment():
             os.environ["no_proxy"] = "*"
+
+
+def _read_saved_servers(variables: Mapping[str, Any]) -> SavedServers:
+    kit = find_kit(variables.get("ansible_inventory_sources", ()))
+    try:
+        return read_servers(kit) if kit else SavedServers()
+    except CustodesError as error:
+        Display().warning(f"This recovery needs running servers, because it cannot build them. {error}")
+        return SavedServers()
 
 
 def is_outside_store(snapshot: str) -> bool:

@@ -29,36 +29,16 @@ options:
     description: Value of C(vault_snapshot_name).
     type: str
     default: ""
-  cluster_id:
-    description: ID of the cluster.
-    type: str
-    required: true
-  versions:
-    description: Versions of the servers.
-    type: list
-    elements: str
-    required: true
-  nodes:
-    description: Raft address of each member, including the non-voters, by its Raft ID.
+  record:
+    description: Result of the module C(_vault_kit_servers).
     type: dict
-    required: true
-  obstacle:
-    description: Reason why the kit cannot rebuild the machines, as a sentence.
-    type: str
-    default: ""
-  has_program:
-    description: Whether the program of the servers is in the store.
-    type: bool
     required: true
 """
 
 EXAMPLES = r"""
 - name: Record the kit
   custodes.security_dr._vault_kit_record:
-    cluster_id: 45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc
-    versions: [2.0.1]
-    nodes: {vault-1: "vault-1.example.com:8201"}
-    has_program: true
+    record: {cluster_id: 45c5a04b, versions: [2.0.1], nodes: {}, obstacle: "", has_program: true}
   become: true
 """
 
@@ -78,20 +58,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.untruste
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_units import AGENT
 
-_RECORD: dict[str, dict[str, Any]] = {
-    "cluster_id": {"type": "str", "required": True},
-    "versions": {"type": "list", "elements": "str", "required": True},
-    "nodes": {"type": "dict", "required": True},
-    "obstacle": {"type": "str", "default": ""},
-    "has_program": {"type": "bool", "required": True},
-}
-
 
 def _ask_agent(module: SecurityDrModule) -> dict[str, Any]:
     command = [AGENT, "kit-record"]
     if name := module.params["name"]:
         command.append(f"--config=/etc/custodes/snapshot-{name}/snapshot.json")
-    request = json.dumps({field: module.params[field] for field in _RECORD})
+    request = json.dumps(module.params["record"])
     try:
         status, out, error = module.run_command(command, data=request, handle_exceptions=False)
     except OSError as failure:
@@ -113,7 +85,9 @@ def _record(module: SecurityDrModule) -> dict[str, Any]:
 
 def main() -> None:
     """Entry point."""
-    module = SecurityDrModule({"name": {"type": "str", "default": ""}, **_RECORD}, vault=False)
+    module = SecurityDrModule(
+        {"name": {"type": "str", "default": ""}, "record": {"type": "dict", "required": True}}, vault=False
+    )
     module.run(lambda: _record(module))
 
 

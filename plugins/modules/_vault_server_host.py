@@ -39,10 +39,10 @@ options:
 """
 
 EXAMPLES = r"""
-- name: Start the new server
+- name: Describe the server
   custodes.security_dr._vault_server_host:
-    step: start
-    job: {service: vault, port: 8200}
+    step: capture
+    job: {service: vault, port: 8200, audit_logs: [], agent_name: ""}
 """
 
 RETURN = r"""
@@ -56,12 +56,19 @@ changes:
 
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import blank_host, server_capture, server_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.node import (
+    blank_host,
+    server_capture,
+    server_upload,
+    tls_files,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_install import Installer
 
 Result = dict[str, Any]
+
+_ORIGIN_SECONDS = 2.0
 
 
 def main() -> None:
@@ -93,18 +100,25 @@ def main() -> None:
         )
 
     def survey() -> Result:
-        return {"survey": blank_host.survey(job["footprint"], job["recovery_id"], job["address"])}
+        found = blank_host.survey(job["footprint"], job["recovery_id"], job["address"], job["names"])
+        return {"survey": found, "origin_responses": query_nodes(job["origin_urls"], None, _ORIGIN_SECONDS)}
 
     def install() -> Result:
-        if not check_mode:
-            try:
-                blank_host.install(installer, job, job["recovery_id"], job["uploads"])
-            except CustodesError as error:
-                module.fail_json(msg=str(error), changed=bool(installer.changes), changes=installer.changes)
-        return {"changed": check_mode or bool(installer.changes), "changes": installer.changes}
+        blank_host.install(installer, job, job["recovery_id"], job["uploads"])
+        requests = []
+        if key := job["key"]:
+            files = blank_host.locate_tls(job["server"], job["join_ca_file"])
+            tls_files.ensure_key(files, key["type"])
+            requests = tls_files.create_requests(files, key["names"], key["optional_names"])
+        return {"changed": bool(installer.changes), "changes": installer.changes, "requests": requests}
 
     def start() -> Result:
-        return {"changed": check_mode or blank_host.start(run, job["service"], job["port"])}
+        server = job["server"]
+        if server["tls"]:
+            files = blank_host.locate_tls(server, job["join_ca_file"])
+            tls_files.write_certificate(files, job["chain"], job["ca"], job["private_key"])
+        blank_host.start(run, server["service"], server["port"])
+        return {"changed": True}
 
     def apply() -> Result:
         if "account" in job:
@@ -112,6 +126,8 @@ def main() -> None:
         installer.add_entries(job.get("entries", ()), job.get("uploads", {}))
         return {"changed": bool(installer.changes), "changes": installer.changes}
 
+    if check_mode and module.params["step"] in ("install", "start"):
+        module.exit_json(changed=True)
     steps = {step.__name__: step for step in (capture, upload, survey, install, start, apply)}
     module.run(steps[module.params["step"]])
 

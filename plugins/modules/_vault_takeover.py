@@ -32,7 +32,7 @@ options:
       - V(report) collects the results of the hosts.
     type: str
     required: true
-    choices: [prepare, report]
+    choices: [ask, prepare, report]
 """
 
 EXAMPLES = r"""

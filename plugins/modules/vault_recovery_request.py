@@ -35,8 +35,8 @@ options:
       - Operation to perform.
     type: str
     required: true
-    choices: [discover, inspect, lock, query, read_log, read_data, set_aside, copy, check_backup, write_peers,
-      await_data, stop, start, unlock]
+    choices: [discover, inspect, lock, query, read_log, read_data, set_aside, copy, check_backup, replace_certificate,
+      write_peers, rebuild, await_data, stop, start, unlock]
   options:
     description:
       - Options of the operation, as the request has them.

@@ -52,12 +52,14 @@ class CurrentKit:
                     return str(password)
         return ""
 
-    def list_takeover_gaps(self, typed_password: str = "") -> list[Gap]:
-        """Return what a takeover onto new hosts lacks. After PASSWORD, call this again. Raises FileError."""
+    def list_takeover_gaps(self, typed_password: str = "", *, has_writing_key: bool = False) -> list[Gap]:
+        """Return what a takeover onto new hosts lacks. Raises FileError."""
         if not self.read(None)["exists"]:
             return [Gap.KIT]
         password = self.find_password(typed_password)
-        gaps = list_gaps(self.read(password)["variables"]) if password else [Gap.PASSWORD]
+        gaps = (
+            list_gaps(self.read(password)["variables"], has_writing_key=has_writing_key) if password else [Gap.PASSWORD]
+        )
         return gaps if os.access(self.path, os.W_OK) else [*gaps, Gap.WRITE_ACCESS]
 
     def read(self, password: str | None, cluster_id: str | None = None) -> Mapping[str, Any]:

@@ -16,10 +16,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import read_certificates
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import find_system_trust_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import (
     NodeCertificate,
     check_pair,
+    read_system_bundle,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_names import drop_temporary
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
@@ -27,7 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import
 
 def read_trusted(variables: Mapping[str, Any]) -> str:
     """Return the CAs that may issue a node's real certificate, in PEM. Raises CustodesError."""
-    return read_ca_files(variables) or _read_system_bundle()
+    return read_ca_files(variables) or read_system_bundle()
 
 
 def read_ca_files(variables: Mapping[str, Any]) -> str:
@@ -76,8 +76,3 @@ def _read(loader: DataLoader, path: str) -> bytes:
             loader.cleanup_tmp_file(plain)
     except (AnsibleError, OSError) as error:
         raise TlsError(f"{path} is unreadable: {str(error).splitlines()[0].rstrip('.')}.") from error
-
-
-def _read_system_bundle() -> str:
-    path = find_system_trust_store()
-    return read_certificates(Path(path)).decode() if isinstance(path, str) else ""

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from ..backup.restore_note import NOTE_FILE
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -50,13 +51,13 @@ def _iter_unused(host: Host) -> Iterator[str]:
     directory = host.path(CONFIG_DIRECTORY)
     if any(directory.glob("**/snapshot.json")):
         return
-    configs = [host.read(path) for path in host.list_other_configs("snapshot") if path != ADDED_STORES]
+    configs = [host.read(path) for path in host.list_other_configs("snapshot") if path not in (ADDED_STORES, NOTE_FILE)]
     for pattern in ("vault-ca.pem", "seal-ca.pem", "store-*-ca.pem"):
         paths = [f"{CONFIG_DIRECTORY}/{file.name}" for file in directory.glob(pattern)]
         yield from (path for path in paths if path.encode() not in b"".join(configs))
     if not configs:
         yield from (AGENT, HOME)
-    yield ADDED_STORES
+    yield from (NOTE_FILE, ADDED_STORES)
 
 
 def _remove(host: Host, path: str) -> list[str]:

@@ -12,7 +12,7 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from datetime import timedelta
 from pathlib import Path
 from typing import IO, Any
@@ -73,12 +73,17 @@ def upload(
     return True
 
 
-def download(stores: Sequence[Options], sha256: str, size: int, directory: Path) -> Path:
-    """Return ``directory/SHA256``, verified against this checksum from the kit. Raises FileError."""
-    path = directory / sha256
-    with suppress(OSError), open_large(str(path)) as file:
-        if hash_chunks(iter_chunks(file)) == sha256:
-            return path
+def download(stores: Sequence[Options], sha256: str, size: int, directory: Path | None) -> Path | None:
+    """Return ``directory/SHA256``, verified against this checksum from the kit. Raises FileError.
+
+    Without a directory, only verify the file in the store.
+    """
+    path = directory / sha256 if directory else None
+    if path:
+        with suppress(OSError), open_large(str(path)) as file:
+            if hash_chunks(iter_chunks(file)) == sha256:
+                return path
+
     problems: list[str] = []
     for store, name in _iter_sources(stores, sha256, problems):
         try:
@@ -90,9 +95,9 @@ def download(stores: Sequence[Options], sha256: str, size: int, directory: Path)
     raise StoreError(f"Cannot download the file with the SHA-256 {sha256}. {' '.join(problems) or 'No store has it.'}")
 
 
-def _copy(store: Store, name: str, sha256: str, size: int, path: Path) -> None:
-    with store.reader(name) as chunks, new_file(path, sync=False) as file:
-        if hash_chunks(limit_size(chunks, name, size), file.write) != sha256:
+def _copy(store: Store, name: str, sha256: str, size: int, path: Path | None) -> None:
+    with store.reader(name) as chunks, new_file(path, sync=False) if path else nullcontext() as file:
+        if hash_chunks(limit_size(chunks, name, size), file.write if file else None) != sha256:
             raise StoreError(f"{store.label}/{name} does not have the checksum that the kit expects.")
 
 

@@ -32,6 +32,7 @@ from ..stores.options import parse_stores
 from ..vault.seal import PUBLIC_OPTIONS
 from ..vault.sites import GROUPS
 from . import secrets as kit_secrets
+from .servers import SavedServers
 
 
 class EntryPoint(NamedTuple):
@@ -116,8 +117,7 @@ _RELATIVE_LINK = re.compile(r"!?\[(?P<text>[^][]*)\]\((?![a-z]+:)(?P<path>[^)#\s
 class Request:
     """The options of the module vault_recovery_kit. `hosts` has the variables of each host. Paths are absolute.
 
-    `site_b` names those of the hosts that are in the second site. `files` has the text of further unencrypted files, by
-    their name. Such a file stays if a later request omits it.
+    `site_b` names those of the hosts that are in the second site. Without `servers`, the kit keeps its own.
     """
 
     cluster_id: str
@@ -128,7 +128,7 @@ class Request:
     url: str = ""
     audit_logs: list[str] = field(default_factory=list)
     site_b: list[str] = field(default_factory=list)
-    files: Mapping[str, str] = field(default_factory=dict)
+    servers: SavedServers | None = None
 
 
 class Content:

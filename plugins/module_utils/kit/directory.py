@@ -23,6 +23,7 @@ from ..base.errors import FileError
 from ..base.files import explain, new_file, read_json
 from ..base.formats import check_format
 from ..base.paths import make_directory, remove_tree
+from . import servers
 from .content import COLLECTION, PUBLIC_VARIABLES, UPDATE, VARIABLES, Content, Request, read_collection
 from .location import MARKER
 from .page import format_page
@@ -107,7 +108,9 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
         text = content.format_secrets(cipher.password)
         # Each encryption has a new salt.
         encrypted = _read(path / VARIABLES) if existing and existing.text == text else None
-        texts = {**request.files, **content.list_plain_files(), "README.md": format_page(content)}
+        texts = {servers.FILE: servers.format_servers(request.servers)} if request.servers else {}
+        texts |= content.list_plain_files()
+        texts["README.md"] = format_page(content, request.servers or servers.recall_servers(path))
         files = {
             **content.certificates,
             **{name: one.encode() for name, one in texts.items()},

@@ -9,16 +9,17 @@ import shlex
 from collections.abc import Iterator
 
 from ..base.redaction import hide_url
+from ..node.saved_server import get_program_entry
+from ..pki.own_pki import list_sign_paths
 from ..stores.credentials import has_credentials
 from .content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content
+from .servers import SavedServers
 
 _COPY = f"collections/{COLLECTION}"
 _PAGE = """\
 # Recovery kit of the cluster {name}
 {sites}
-If the cluster is lost, start empty nodes, and run this command in this directory. It asks for the kit's password.
-
-    ansible-playbook recover-vault.yml
+{recovery}
 
 Add `--check` to see the plan first. If the playbook stops, follow its message and run the same command again.
 
@@ -33,7 +34,7 @@ Install the Python packages, with Python 3.11 or newer:
     python3 -m venv ~/custodes && . ~/custodes/bin/activate
     pip install --require-hashes --only-binary=:all: -r {copy}/{lock}
 {optional}
-## Other addresses
+## Other addresses and snapshots
 
 {addresses}
 
@@ -43,7 +44,7 @@ For an older snapshot, add `-e vault_recovery_snapshot=previous`.
 ## Commands
 
 {commands}
-The kit's login to Vault {login}. A playbook asks for a token before it writes to a running cluster.
+The kit's login to Vault {login}.{spare} A playbook asks for a token before it writes to a running cluster.
 {store_key}The proof and single secrets also need bubblewrap and `vault` or `bao` on this machine, and key shares.
 If the first node is down, add `-e vault_kit_url=https://NODE:8200` for single secrets and the lost window.
 
@@ -54,8 +55,34 @@ The runbooks are in `{copy}/{runbooks}`.
 ## Keep the kit
 
 Keep a copy outside of Vault and its site, and the password in another place. With enough key shares, the kit gives
-access to every secret. Run protect_vault again when the nodes, the store or the CA change, and replace the copies.
+access to every secret. Run protect_vault again when the version, the nodes, the store or the CA change. It says when
+the copies must be replaced.
 """
+_ONTO_NODES = """\
+If the cluster is lost, start empty nodes, and run this command in this directory. It asks for the kit's password.
+
+    ansible-playbook recover-vault.yml"""
+
+_ONTO_BLANK_HOSTS = """\
+If the machines are lost, list blank hosts in a file `new-hosts` in this directory. Any names and any number will do.
+
+    [vault]
+    new-1.example.com
+    new-2.example.com
+    new-3.example.com
+
+Then run this command in this directory. It installs {programs}, and restores the newest snapshot.
+
+    ansible-playbook -i new-hosts recover-vault.yml
+
+It asks all its questions before it changes a host. Answer `takeover` if the hosts replace production: they then
+continue the backups, and this kit describes them. A `rehearsal` changes neither the store nor the kit, but needs hosts
+that cannot reach production or its databases. If the old hosts are reinstalled or only empty, omit `-i new-hosts`."""
+
+_BLANK_ADDRESSES = """\
+A node uses its inventory name if that resolves on this machine and on all hosts, and otherwise its IP address.
+The recovery does not change DNS or a load balancer: point them to the new nodes afterward."""
+
 _HOST_ADDRESSES = f"""\
 Copy the inventory within this directory. In the copy, set `ansible_host` and `vault_api_addr` of each host.
 
@@ -70,24 +97,28 @@ Set KUBECONFIG to reach another Kubernetes cluster. For another namespace, State
 _NODE_ADDRESSES = "Add `-e vault_recovery_nodes=https://NODE:8200,https://NODE:8200`."
 
 
-def format_page(content: Content) -> str:
+def format_page(content: Content, saved: SavedServers) -> str:
     """Return the page. It is not encrypted, so it has no credential."""
     request, pods = content.request, content.variables.get("vault_recovery_kubernetes")
     has_optional = any(store["type"] in ("gcs", "azure") or "age_recipients" in store for store in content.stores)
+    programs = " and ".join(sorted({f"{one['product']} {one['version']}" for one in saved.servers.values()}))
+    of_hosts = _BLANK_ADDRESSES if saved.servers else _HOST_ADDRESSES
     return _PAGE.format(
+        recovery=_ONTO_BLANK_HOSTS.format(programs=programs) if saved.servers else _ONTO_NODES,
         name=request.cluster_name,
         id=request.cluster_id,
         seal=request.seal,
         stores=", ".join(map(_name_store, content.stores)),
         sites=_describe_sites(content),
         login="only reads, and switches the sites" if request.site_b else "only reads",
+        spare=" Its spare login takes snapshots." if "vault_protect_spare_auth" in content.variables else "",
         store_key=_describe_store_key(content),
-        needs="\n".join(f"- {need}" for need in _list_needs(content)),
+        needs="\n".join(f"- {need}" for need in _list_needs(content, saved)),
         copy=_COPY,
         lock=LOCK,
         runbooks=RUNBOOKS,
         optional=f"    pip install -r {_COPY}/meta/optional-requirements.txt\n" if has_optional else "",
-        addresses=_POD_ADDRESSES if pods else _HOST_ADDRESSES if content.hosts else _NODE_ADDRESSES,
+        addresses=_POD_ADDRESSES if pods else of_hosts if content.hosts else _NODE_ADDRESSES,
         commands="\n".join(
             f"{entry.purpose}{f' (runbook {entry.runbook})' if entry.runbook else ''}:\n\n"
             f"    {f'ansible-playbook {entry.file} {entry.arguments}'.strip()}\n"
@@ -120,14 +151,50 @@ def _name_store(store: dict[str, object]) -> str:
     return f"{place} ({store['type']}{endpoint})"
 
 
-def _list_needs(content: Content) -> Iterator[str]:
-    yield "The kit's password. Ansible asks for it as `Vault password`."
+def _list_node_needs(content: Content, saved: SavedServers) -> Iterator[str]:
     nodes = ", ".join(f"{name} ({host['vault_api_addr']})" for name, host in content.hosts.items())
     nodes = "those of the active site" if content.request.site_b else nodes
     yield (
         "Running nodes with empty data directories, the same product in the same or a newer version, and the same "
         f"seal{f': {nodes}' if nodes else ''}. Do not initialize them."
     )
+    if reasons := " ".join(dict.fromkeys(saved.unsaved.values())):
+        yield f"Your own way to install them, because this kit cannot. {reasons}"
+
+
+def _list_blank_host_needs(saved: SavedServers) -> Iterator[str]:
+    servers = list(saved.servers.values())
+    machines = " or ".join(sorted({get_program_entry(server)["machine"] for server in servers}))
+    port = servers[0]["port"]
+    yield (
+        f"Hosts ({machines}) with systemd, Python 3.9 or newer, and sudo. They need no package source. They must reach "
+        f"each other and the store, and this machine must reach their port {port}. Set `ansible_user` in `new-hosts` "
+        "if they have another login."
+    )
+    programs = [server["program"] for server in servers]
+    for path in saved.list_unstored():
+        how = "Add `-e vault_binary=FILE`" if path in programs else "Copy it to the hosts"
+        yield f"The program {path}, which is not in the store. {how}."
+    needs = {need["name"]: need for server in servers for need in server["needs"]}
+    for name, need in needs.items():
+        condition = ", unless the seal key is lost" if need["is_for_seal"] else ""
+        yield f"`{name}`, {need['description']}{condition}."
+    if saved.own_pki:
+        paths = " or ".join(list_sign_paths(saved.own_pki))
+        yield f"For the nodes' certificates, a token that may update {paths}, and is older than the snapshot."
+    elif any(server["tls"] for server in servers):
+        yield (
+            "Certificates for the new nodes, before clients can connect. Set `vault_server_tls_cert` and "
+            "`vault_server_tls_key` for each host. Otherwise the nodes start behind a temporary CA, and the run ends "
+            "with the command that installs yours."
+        )
+
+
+def _list_needs(content: Content, saved: SavedServers) -> Iterator[str]:
+    yield "The kit's password. Ansible asks for it as `Vault password`."
+    yield from _list_blank_host_needs(saved) if saved.servers else _list_node_needs(content, saved)
+    if saved.servers and content.variables.get("vault_kit_store_credentials"):
+        yield "For a takeover, a key with which the new nodes write to the store, unless they have a role."
     if pods := content.variables.get("vault_recovery_kubernetes"):
         names = ", ".join(f"{name} {value}" for name, value in pods.items())
         yield f"`kubectl`, and a kubeconfig with access to the pods: {names}."
@@ -144,7 +211,8 @@ def _list_needs(content: Content) -> Iterator[str]:
         seal = content.variables.get("vault_secrets_node", {}).get("seal_options", {})
         key = ", ".join(f"{name} {hide_url(str(value))}" for name, value in seal.items() if name != "tls_ca_cert")
         yield f"The key of the {content.request.seal} seal{f' ({key})' if key else ''}. The nodes need access to it."
-        yield "If that key is lost: nodes without a seal stanza, and the recovery key shares (vault-kms-lost.md)."
+        nodes = "" if saved.servers else "nodes without a seal stanza, and "
+        yield f"If that key is lost: {nodes}the recovery key shares (vault-kms-lost.md)."
     if content.variables.get("vault_secrets_node", {}).get("extra_config"):
         yield "For single secrets, the seal's KMS plugin on this machine, at the same path as on the nodes."
     if any("age_recipients" in store and "age_identity" not in store for store in content.stores):

@@ -12,7 +12,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, get_args, get_origin, get_type_hints
 
-from ..base.errors import FileError
+from ..base.errors import FileError, NewerFormatError
 from ..base.files import read_json
 from ..base.formats import check_format
 from ..base.untrusted import DataError, check_types
@@ -90,6 +90,16 @@ def read_servers(kit: Path) -> SavedServers:
     except DataError as error:
         raise FileError(f"Cannot read {path}: {error}. Nothing was changed. Use another copy of the kit.") from error
     return SavedServers(content["servers"], content["unsaved"], content["stored"], content.get("own_pki"))
+
+
+def recall_servers(kit: Path) -> SavedServers:
+    """Return the servers for an update of the kit, which replaces a damaged file. Raises NewerFormatError."""
+    try:
+        return read_servers(kit)
+    except NewerFormatError:
+        raise
+    except FileError:
+        return SavedServers()
 
 
 def _check_server(server: SavedServer) -> None:

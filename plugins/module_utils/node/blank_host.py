@@ -8,11 +8,12 @@ from __future__ import annotations
 import glob
 import os
 import platform
+import pwd
 import re
 import shutil
 import socket
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from enum import Enum
 from pathlib import Path
@@ -22,11 +23,13 @@ from ..base.errors import RecoveryError, ServiceError
 from ..base.files import read_own_json, write_json
 from ..base.journal import JOURNAL_LINES
 from ..base.service_paths import Permissions, ensure_directory
+from ..net.addresses import resolve_name
 from .listeners import is_loopback
 from .own_addresses import list_own_addresses
-from .saved_server import Footprint, Installation
+from .saved_server import Footprint, Installation, SavedServer
 from .server_install import Installer, Run, has_checksum, require
 from .server_process import list_listeners
+from .tls_files import Pair, TlsFiles
 
 MARKER = "/var/lib/custodes/rebuild.json"
 """Names the recovery that builds this host. It is written before any other change."""
@@ -56,6 +59,7 @@ class Survey(TypedDict):
         state, evidence: the value of a `HostState`, and a clause that names the process or the file of a server.
         problems: clauses that say why no server can be built here.
         ip: the host's own address for the name under which others reach it, or "".
+        resolved: the IP addresses of the names of all hosts, as this host sees them.
         free_bytes: the least free space for the uploads, the large files and the data.
         secret_files, large_files: the paths and the checksums of those files that the host has.
     """
@@ -67,12 +71,13 @@ class Survey(TypedDict):
     hostname: str
     addresses: list[str]
     ip: str
+    resolved: dict[str, list[str]]
     free_bytes: int
     secret_files: list[str]
     large_files: list[str]
 
 
-def survey(footprint: Footprint, recovery_id: str, address: str) -> Survey:
+def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence[str] = ()) -> Survey:
     """Return the facts, and change nothing. Raises FileError."""
     state, evidence = _find_state(footprint, recovery_id)
     addresses = [one for one in list_own_addresses() if not is_loopback(one)]
@@ -86,6 +91,7 @@ def survey(footprint: Footprint, recovery_id: str, address: str) -> Survey:
         "hostname": socket.gethostname(),
         "addresses": addresses,
         "ip": _choose_ip(address, addresses),
+        "resolved": {name: resolve_name(name) for name in names},
         "free_bytes": min(map(_read_free_bytes, paths)),
         "secret_files": list(filter(os.path.isfile, footprint["secret_files"])),
         "large_files": [sha256 for sha256, own in large_files.items() if all(has_checksum(one, sha256) for one in own)],
@@ -105,21 +111,26 @@ def install(installer: Installer, job: Installation, recovery_id: str, uploads: 
     installer.add_entries(job["entries"], uploads)
 
 
-def start(run: Run, service: str, port: int, sleep: Callable[[float], None] = time.sleep) -> bool:
-    """Enable and start the server, and wait until it listens. Return whether it was stopped. Raises ServiceError."""
+def locate_tls(server: SavedServer, join_ca_file: str) -> TlsFiles:
+    """Return the TLS files of an installed server."""
+    pairs = [Pair(one["certificate"]["path"], one["key"]["path"]) for one in server["tls"]]
+    ca_files = [join_ca_file, *(one["client_ca_file"] for one in server["tls"])]
+    user = pwd.getpwnam(server["account"]["name"])
+    return TlsFiles(pairs, list(filter(None, ca_files)), user.pw_uid, user.pw_gid)
+
+
+def start(run: Run, service: str, port: int, sleep: Callable[[float], None] = time.sleep) -> None:
+    """Enable the server, start it with its current files, and wait until it listens. Raises ServiceError."""
     unit = f"{service}.service"
     # This also makes systemd read the new files.
     require(run, "systemctl", "enable", "--", unit)
-    was_stopped = not _is_active(run, unit)
-    output = ""
-    if was_stopped:
-        run(["systemctl", "reset-failed", "--", unit])
-        output = run(["systemctl", "restart", "--", unit])[1]
+    run(["systemctl", "reset-failed", "--", unit])
+    output = run(["systemctl", "restart", "--", unit])[1]
     deadline = time.monotonic() + START_SECONDS
     while _is_active(run, unit) and time.monotonic() < deadline:
         if port in list_listeners().values():
             write_json(MARKER, {**read_own_json(MARKER), "has_started": True})
-            return was_stopped
+            return
         sleep(0.1)
     journal = run(["journalctl", f"--unit={unit}", f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager"])[1]
     run(["systemctl", "stop", "--", unit])

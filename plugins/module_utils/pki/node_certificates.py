@@ -9,10 +9,12 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 
 from ..base.errors import TlsError
-from ..base.text_files import decode_certificates
+from ..base.text_files import decode_certificates, select_certificates
+from ..net.tls import find_system_trust_store
 from .chain import Bundle, get_alt_names, matches_host, parse_certificates, verify_chain
 
 with suppress(ImportError):
@@ -52,6 +54,15 @@ def read_leaf(pem: str) -> x509.Certificate:
 def format_pem(*certificates: x509.Certificate) -> str:
     """Return the certificates as one text."""
     return b"".join(one.public_bytes(serialization.Encoding.PEM) for one in certificates).decode()
+
+
+def read_system_bundle() -> str:
+    """Return the certificates that this machine trusts, or ""."""
+    path = find_system_trust_store()
+    with suppress(OSError):
+        if isinstance(path, str):
+            return select_certificates(decode_certificates(Path(path).read_bytes()))
+    return ""
 
 
 def read_key_type(pem: str) -> str:

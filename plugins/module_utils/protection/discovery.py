@@ -78,13 +78,6 @@ def _choose_login(given: Options, kit: Mapping[str, Any], environ: Mapping[str, 
     return {} if auth.find_token({}, environ) else dict(of_recovery or {})
 
 
-def complete(store: Options, known: Sequence[Options]) -> Options:
-    """Return a store with its known options. The commands in an assessment name a store without its credentials."""
-    if store.get("profile") or not any(map(store.get, ("bucket", "container", "path"))):
-        return store
-    return storage.merge(storage.find_same(store, known) or {}, store)
-
-
 def read_agents(hosts: Sequence[Host], directory: Path | None) -> Backup:
     """Return the backup of the installed agents. Copy the CA files of its stores to `directory`. Raises FileError."""
     stores: list[Options] = []

@@ -176,6 +176,10 @@ class Plan:
         yield from self._describe_proof()
         if self.needs_escrow and not self.missing_for_escrow:
             yield f"Make an escrow snapshot on {self.placement.provers[0]}, in the same sandbox"
+        if site.nodes:
+            saves_program = to_bool(site.settings.get("vault_protect_save_program", True))
+            programs = ", and their programs in the store" if saves_program else ""
+            yield f"Save the servers' configuration in the kit, without their secrets{programs}"
         yield f"Keep the recovery kit up to date in {site.kit_directory}"
 
     def _describe_proof(self) -> Iterator[str]:

@@ -203,6 +203,8 @@ class Preparation:
             stores=list(answers.stores),
             escrow_stores=list_escrow_stores(site, answers.kit),
             rpo=read_rpo(site.rpo, "vault_rpo"),
+            nodes=[host.name for host in site.nodes],
+            agents=[host.name for host in site.agents],
             notes=[*plan.iter_notes(), *([job.next_step] if job else [])],
         )
         return Work(

@@ -23,6 +23,7 @@ AGENT, HEARTBEAT = "vault_protect_agent", "vault_protect_heartbeat"
 """The variables of the kit. Only the second one has a secret."""
 
 _OF_INVENTORY = (
+    "vault_protect_save_program",
     *(PREFIX + name for name in ("name", "on_calendar", "randomized_delay", "timeout", "io_class", "read_back_every")),
     *(PREFIX + name for name in ("first_byte_timeout", "bound_cidrs", "secret_id_ttl")),
     *(f"vault_restore_test_{name}" for name in ("state", "canaries", "max_key_loss_percent", "timeout", "io_class")),

@@ -19,7 +19,7 @@ KIT_KEY = "vault_kit_store_credentials"
 """The variable for the kit's own key. The kit keeps it, so that it stays and is never given to an agent."""
 SETTINGS = (
     *("vault_store", "vault_store_credentials", "vault_rpo", "vault_failover_command"),
-    *("vault_kit_directory", "vault_kit_password", "vault_kit_store_credentials"),
+    *("vault_protect_save_program", "vault_kit_directory", "vault_kit_password", "vault_kit_store_credentials"),
     *("vault_protect_key_shares", "vault_protect_prove_again", "vault_protect_test_on_nodes", "vault_protect_confirm"),
     *(f"vault_snapshot_{name}" for name in ("on_calendar", "vault", "destinations", "recovery_role", "heartbeat")),
     *(f"vault_snapshot_kubernetes_{name}" for name in cronjob.VARIABLES),

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from ..stores.credentials import is_refusal
 from collections.abc import Mapping, Sequence
 from functools import reduce
 from typing import Any
@@ -106,8 +107,7 @@ class StoreChoice:
         try:
             return self._check_bucket(store, cluster)
         except StoreError as error:
-            has_invalid_key = isinstance(error, S3Error) and error.status in (401, 403)
-            if not (has_invalid_key or isinstance(error, RefusedError)):
+            if not is_refusal(error):
                 raise
             raise ProtectionError(
                 f"{error} To enter other credentials, add -e {_CREDENTIALS}=ask, or set that variable."

@@ -5,7 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from ..vault.login_history import LoginHistory
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from enum import Enum
@@ -13,7 +14,9 @@ from typing import Any, NamedTuple
 
 from ..base.errors import ProtectionError, VaultAuthError
 from ..base.secret_values import clean_secrets
-from ..stores.credentials import has_credentials
+from ..kit.store_access import VARIABLE
+from ..stores.credentials import CREDENTIALS, QUESTIONS, has_credentials
+from ..stores.options import parse_stores
 from ..vault import auth
 from ..vault.connection import Connection
 from ..vault.own_objects import RECOVERY, RESTORE_TEST
@@ -30,6 +33,8 @@ from .storage import Options
 from .store_choice import StoreChoice
 from .work import HostPlan
 
+_STORE = "vault_recovery_store"
+
 
 class Gap(Enum):
     """Something that a takeover lacks."""
@@ -37,7 +42,9 @@ class Gap(Enum):
     KIT = "There is no recovery kit in the working directory."
     PASSWORD = "The kit's password is needed to update the kit."  # noqa: S105 - a message
     SPARE_LOGIN = "The kit has no spare login for the agents of new hosts."
-    WRITING_KEY = "The kit has only its own key for the store, not the key with which the agents write."
+    WRITING_KEY = (
+        "The kit has only its own key for the store, not the key with which the agents write (vault_store_credentials)."
+    )
     WRITE_ACCESS = "The kit's directory is not writable."
 
 
@@ -62,6 +69,36 @@ def list_gaps(kit: Mapping[str, Any], *, has_writing_key: bool = False) -> list[
     if needs_key and not has_writing_key:
         gaps.append(Gap.WRITING_KEY)
     return gaps
+
+
+def choose_keys(kit: Mapping[str, Any], given: Mapping[str, Any], ask: Callable[[str], str | None]) -> Options:
+    """Return those of ``store_credentials`` and ``kit_store_credentials`` that replace the kit's. Raises StoreError.
+
+    `given` has the variables of this run. Its store has another key than the kit's if that key was refused.
+    """
+    saved = parse_stores(kit.get(_STORE), _STORE)[0]
+    used = storage.find_same(saved, parse_stores(given.get(_STORE), _STORE)) or saved
+    key = _select_key(used)
+    is_renewed = key != _select_key(saved)
+    # An exported or temporary key is the operator's own, and must not stay on the hosts.
+    is_lasting = bool(key) and key.keys().isdisjoint(("session_token", "access_token", "profile"))
+    has_own_key = bool(kit.get(KIT_KEY))
+    if isinstance(given.get(VARIABLE), Mapping) and is_lasting:
+        return {"store_credentials": key}
+    if is_renewed and is_lasting and not has_own_key:
+        return {"store_credentials": key}
+
+    keys = {"kit_store_credentials": key} if is_renewed and is_lasting else {}
+    if (has_own_key or is_renewed) and saved_agent.SavedAgent.from_kit(kit).has_key:
+        subject = f"with which the new nodes write to {storage.get_label(saved)}"
+        answers = {name: (ask(f"{name} {subject}") or "").strip() for name in QUESTIONS.get(saved["type"], ())}
+        if answers and all(answers.values()):
+            keys["store_credentials"] = answers
+    return keys
+
+
+def _select_key(store: Options) -> Options:
+    return {name: store[name] for name in CREDENTIALS if store.get(name)}
 
 
 def select_installed(site: Site) -> Site:
@@ -92,10 +129,9 @@ def plan_takeover(site: Site, kit: Mapping[str, Any], writing_key: Options, read
 
 def _observe(site: Site, kit: Mapping[str, Any], connection: Connection) -> Cluster:
     """An earlier snapshot knows only an earlier login."""
-    for login in filter(None, (kit.get(LOGINS[RECOVERY]), *reversed(kit.get(PREVIOUS, ())))):
-        with suppress(VaultAuthError), auth.session(connection, login) as client:
-            return observe_cluster(site, Reader(client, may_log_in=False))
-    raise ProtectionError(f"{connection.url} accepts no login of the kit.")
+    logins = LoginHistory(kit.get(LOGINS[RECOVERY], {}), kit.get(PREVIOUS, ()))
+    with logins.session(connection) as client:
+        return observe_cluster(site, Reader(client, may_log_in=False))
 
 
 def _find_answers(site: Site, kit: Mapping[str, Any], writing_key: Options, reading_key: Options) -> Answers:

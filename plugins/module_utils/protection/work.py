@@ -126,6 +126,7 @@ class ControllerPlan:
         connection: the options with which the controller reaches the leader and logs in.
         rpo: the objective in seconds.
         notes: lines for the user.
+        nodes, agents: the hosts with a running server, and those with a snapshot agent.
         kit_before: the fingerprint of the kit before this run, or {} if it is new.
     """
 
@@ -137,6 +138,8 @@ class ControllerPlan:
     escrow_stores: list[Options]
     rpo: float | None
     notes: list[str]
+    nodes: list[str] = field(default_factory=list)
+    agents: list[str] = field(default_factory=list)
     kit_before: dict[str, str] = field(default_factory=dict)
 
 

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The three procedures of this package, and the entry point of the playbooks.
 
-- restore/ recovers a cluster from a snapshot.
+- restore/ recovers a cluster from a snapshot. rebuild/ adds the steps for blank hosts and for a takeover.
 - quorum/ recovers a cluster from its surviving nodes.
 - failover/ makes the other one of two sites the active one.
 
@@ -21,14 +21,14 @@ from .engine.settings import Settings
 from .engine.step import Procedure
 from .failover.decide import FAILOVER
 from .quorum.decide import QUORUM
-from .restore.decide import RESTORE
+from .rebuild.decide import RECOVERY
 
 
 def choose_procedure(settings: Settings) -> Procedure:
     """Return the procedure that the playbook has asked for."""
     if settings.failover_to:
         return FAILOVER
-    return QUORUM if settings.quorum else RESTORE
+    return QUORUM if settings.quorum else RECOVERY
 
 
 def advance(context: Context, through: int, answers: loop.Answers = ()) -> dict[str, Any]:

@@ -43,6 +43,11 @@ vault_recovery_origin_isolated: false
 # Set to true if the nodes replace production, or to false for a rehearsal or a copy, which writes nothing to the store.
 vault_recovery_takeover: null
 
+# On blank hosts, these replace the questions: whether the seal key is lost, the values that the kit does not hold, and a token for the cluster's PKI.
+vault_recovery_seal_lost: null
+vault_recovery_server_secrets: {}
+vault_recovery_pki_token: ""
+
 # Key shares of the source cluster: recovery key shares for auto-unseal, or unseal key shares for a Shamir seal. Keep
 # them in Ansible Vault.
 vault_recovery_key_shares: "{{ vault_key_shares | default([], true) }}"

@@ -107,9 +107,25 @@ argument_specs:
         default: false
       vault_recovery_takeover:
         description: >-
-          Whether the nodes replace production. With V(true), their backups continue the snapshots in the store. V(false) is for a rehearsal
-          or a copy, and writes nothing to the store.
+          Whether the nodes replace production. In a recovery kit, V(true) installs their agents, and updates the kit. V(false) is for a rehearsal
+          or a copy, and changes neither the store nor the kit. On blank hosts, the default is to ask, and V(false) without a terminal.
         type: bool
+        version_added: 1.2.0
+      vault_recovery_seal_lost:
+        description: Whether servers on blank hosts get no seal, and use the escrow snapshot. The default is to ask, and V(false) without a terminal.
+        type: bool
+        version_added: 1.2.0
+      vault_recovery_server_secrets:
+        description: For blank hosts, the values that the kit's page lists, by their name. An empty value omits the setting. A host variable overrides it.
+        type: dict
+        default: {}
+        no_log: true
+        version_added: 1.2.0
+      vault_recovery_pki_token:
+        description: For blank hosts, a token with which the restored cluster signs the certificates of its nodes.
+        type: str
+        default: ""
+        no_log: true
         version_added: 1.2.0
       vault_recovery_generate_root_enabled:
         description: >-

@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test what a recovery kit holds, and that an update loses nothing. Ansible itself reads the kit back."""
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
 import json
 import os
 import re
@@ -142,12 +143,12 @@ def test_a_run_is_inside_the_kit_of_its_directory_or_of_its_inventory(write, pat
     assert find_kit([str(tmp_path / "hosts")]) == path
 
 
-def test_a_further_file_stays_until_a_request_replaces_it(write, path):
-    write(files={"servers.json": "1"})
+def test_the_saved_servers_stay_until_a_request_replaces_them(write, path):
+    write(servers=SavedServers(unsaved={"a": "It runs in a container."}))
     assert not write()["changed"]
-    assert (path / "servers.json").read_text() == "1"
-    write(files={"servers.json": "2"})
-    assert (path / "servers.json").read_text() == "2"
+    assert "It runs in a container." in (path / "README.md").read_text()
+    write(servers=SavedServers(unsaved={"b": ""}))
+    assert read_servers(path).unsaved == {"b": ""}
     assert not (path / kit.EDITED).exists()
 
 

@@ -74,15 +74,6 @@ def test_a_blank_node_gets_a_working_certificate(tmp_path, key_type, key_file, n
     assert not tls_files.write_certificate(files, chain, issued["ca"])
 
 
-def test_a_resumed_run_keeps_the_ca_unless_a_key_or_a_name_is_new(tmp_path):
-    files = make_files(tmp_path)
-    stored = json.loads(json.dumps(issue_temporary({"a": make_request(files, ["a"])})))
-    assert issue_temporary({"a": make_request(files, ["a"])}, stored) == stored
-    assert issue_temporary({"a": make_request(files, ["b"])}, stored) != stored
-    Path(files.pairs[0].key).unlink()
-    assert issue_temporary({"a": make_request(files, ["a"])}, stored) != stored
-
-
 def test_a_ca_file_loses_only_the_temporary_ca(tmp_path):
     files, real = make_files(tmp_path), Authority(tmp_path / "real")
     other = Authority(tmp_path, "other").ca_file.read_text()

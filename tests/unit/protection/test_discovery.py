@@ -30,11 +30,6 @@ def test_a_login_of_the_kit_goes_only_to_its_nodes(monkeypatch, tmp_path, kit, n
     assert discovery.connect_from_kit({}, kit, nodes, environ) == expected
 
 
-def test_a_key_of_the_kit_goes_only_to_its_store():
-    known, other = {**BUCKET, "secret_key": "s"}, {**BUCKET, "endpoint_url": "https://other.example"}
-    assert [discovery.complete(store, [known]) for store in (BUCKET, other)] == [known, other]
-
-
 def test_the_agents_give_each_store_once_with_its_key_and_ca(tmp_path):
     destinations = ["/backups", {**BUCKET, "secret_key_credential": "key", "ca_cert": "/node/ca.pem"}]
     facts = {

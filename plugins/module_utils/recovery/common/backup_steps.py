@@ -55,7 +55,10 @@ def _judge_copy(context: Context) -> Backups:
             "'systemctl disable --now custodes-snapshot.timer' there."
         )
         return Backups(running=None, detail=detail)
-    detail = f"This is a rehearsal or a copy. To keep it, run {_COMMAND} outside of the kit, with another store."
+    detail = (
+        f"This is a rehearsal or a copy, which has no backups. To keep it, run {_COMMAND} outside of the kit, with "
+        "another store. If it replaces production after all, run that command in the kit."
+    )
     return Backups(running=None if _describe_unknown(context) else False, detail=detail)
 
 

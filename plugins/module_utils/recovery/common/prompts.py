@@ -10,6 +10,7 @@ from ..engine.settings import Settings
 from ..engine.step import Prompt
 
 AGE_KEY = Prompt(lambda settings: settings.typed_age_identity)
+LEASES = Prompt(lambda settings: settings.typed_lease_answer)
 KEY_SHARES = Prompt(lambda settings: settings.typed_key_shares)
 
 

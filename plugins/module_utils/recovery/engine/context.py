@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timezone
 from functools import cached_property
 from pathlib import Path
@@ -31,7 +31,7 @@ from . import manifest_defaults
 from .facts import State
 from .journal import Journal, check_lock
 from .run import Run
-from .settings import Settings
+from .settings import PKI_TOKEN, Settings
 
 _Value = TypeVar("_Value")
 _SECRET_OPTIONS = (
@@ -82,6 +82,15 @@ class Context:
     cleanup: ExitStack = field(default_factory=ExitStack)
     tokens: list[str] = field(default_factory=list, repr=False)
 
+    def use_facts(self) -> None:
+        """Replace the settings that this recovery has outdated: the CA of the nodes, and the latest snapshot."""
+        ca_file = self.state.get("rebuild", {}).get("ca_file")
+        if ca_file is not None:
+            self.settings = replace(self.settings, ca_cert=ca_file and str(self.directory / ca_file))
+        restored = self.state.get("taken_over_from")
+        if restored and self.settings.snapshot in ("latest", "previous"):
+            self.settings = replace(self.settings, snapshot=restored)
+
     def use_manifest(self) -> None:
         """Complete the settings from the manifest of the chosen snapshot."""
         chosen = self.state.get("chosen") or ChosenSnapshot()
@@ -105,7 +114,7 @@ class Context:
     @property
     def takes_over(self) -> bool | None:
         """Whether the nodes replace production. False for a drill, a rehearsal or a copy. None if nobody has said."""
-        return self.settings.takeover
+        return self.run.is_takeover if self.settings.takeover is None else self.settings.takeover
 
     @property
     def keeps_locks(self) -> bool:
@@ -245,6 +254,7 @@ def hide_secrets(settings: Settings, message: str) -> str:
     sources = (settings.auth, *settings.previous_auth, *settings.stores, *settings.escrow_stores)
     nested = [options.get(name) for options in sources for name in _SECRET_OPTIONS]
     secrets = list_values([settings.shares, settings.target_key_shares, settings.target_token, nested])
+    secrets += list_values([settings.pki_token, settings.typed.get(PKI_TOKEN) or ""])
     secrets += list_values([settings.typed_token or "", settings.typed_login or ""])
     secrets += list_values([*map(clean_secret, secrets)])
     masked = mask_values(_make_redactor(settings).text(message), [*secrets, *map(escape_message, secrets)])

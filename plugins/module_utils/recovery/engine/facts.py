@@ -25,6 +25,24 @@ class Backups(TypedDict):
     detail: str
 
 
+class Rebuild(TypedDict, total=False):
+    """The facts of the servers that this recovery builds. Certificates and requests are in PEM.
+
+    Attributes:
+        has_seal: the servers have a seal stanza.
+        ca_file: the file in the recovery directory that verifies the nodes, or "" for the system's CAs.
+        temporary_ca, chains, requests: empty unless hosts have temporary certificates.
+        actions: what the operator must do about the certificates.
+    """
+
+    has_seal: bool
+    ca_file: str
+    temporary_ca: str
+    chains: dict[str, str]
+    requests: dict[str, list[str]]
+    actions: list[str]
+
+
 class Failover(TypedDict, total=False):
     """The facts of a failover that outlive a run.
 
@@ -77,6 +95,7 @@ class State(TypedDict, total=False):
         restore: ``begun``, ``done`` or None.
         one_node: the restore ran while the other nodes were stopped.
         restarted: every node has restarted since the restore.
+        taken_over_from: the restored snapshot, once the new nodes may have stored a newer one.
         quorum: ``survivors``, ``lost``, ``peers``, ``seal_type`` and ``timestamp`` of a quorum recovery.
         survivors_served: the survivors have served requests, so other nodes may have joined them.
         outdated_data: the directory with the outdated data of each host that has returned. It outlives a rollback.
@@ -114,6 +133,9 @@ class State(TypedDict, total=False):
     postcheck: PostcheckResult | None
     redundant: bool | None
     backups: Backups | None
+    rebuild: Rebuild
+    taken_over_from: str
+    has_incomplete_takeover: bool
     quorum: dict[str, Any] | None
     survivors_served: bool
     failover: Failover | None
@@ -137,5 +159,6 @@ NEW_NODES: State = {
     "postcheck": None,
     "redundant": None,
     "backups": None,
+    "taken_over_from": "",
 }
 """The facts of a recovery that starts over, because the nodes are empty again."""

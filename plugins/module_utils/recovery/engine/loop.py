@@ -17,7 +17,7 @@ from ...base.errors import CustodesError, FileError, RecoveryError
 from ...base.files import explain
 from .context import Context
 from .run import Request
-from .step import BaseStep, Procedure, Prompt
+from .step import BaseStep, Interview, OnHosts, Procedure, Prompt, Tasks
 
 Answers = Sequence[Mapping[str, Any]]
 
@@ -76,6 +76,10 @@ def _take_answers(context: Context, step: BaseStep, request: Request, answers: A
     """Return whether the playbook has answered the whole request."""
     if isinstance(step.need, Prompt):
         return step.need.get_answer(context.settings) is not None
+    if isinstance(step.need, Interview):
+        return all(question["name"] in context.settings.typed for question in request["input"]["questions"])
+    if isinstance(step.need, Tasks):
+        return step.need.have_run(context.settings)
     request_id = request["operations"][0]["request"]
     context.answers = [dict(one) for one in answers if one["item"]["request"] == request_id]
     # The hosts answer simultaneously. The steps get the answers in the order of the request.
@@ -89,7 +93,27 @@ def _make_request(context: Context, step: BaseStep) -> Request | None:
     if need is None:
         return None
     if isinstance(need, Prompt):
-        return Request(step=step.code, task=step.code, title="", operations=[])
+        return _request_prompt(context, step, need.task or step.code)
+    if isinstance(need, Interview):
+        questions = need.ask(context)
+        return _request_tasks(step, "interview", {"questions": questions}) if questions else None
+    if isinstance(need, Tasks):
+        return _request_tasks(step, step.code, need.prepare(context))
+    return _request_operations(context, step, need)
+
+
+def _request_prompt(context: Context, step: BaseStep, task: str) -> Request | None:
+    if task in context.run.answered:
+        return None
+    context.run.answered.append(task)
+    return _request_tasks(step, task, {})
+
+
+def _request_tasks(step: BaseStep, task: str, values: dict[str, Any]) -> Request:
+    return Request(step=step.code, task=task, title="", operations=[], input=values)
+
+
+def _request_operations(context: Context, step: BaseStep, need: OnHosts) -> Request | None:
     if need.intend:
         need.intend(context)
     operations = need.ask(context)

@@ -65,6 +65,7 @@ def start(settings: Settings, terminal: Terminal, check_mode: bool = False) -> C
     )
     opened.journal.put(run)
     context = Context(settings, opened.journal, terminal)
+    context.use_facts()
     context.save({"nodes": nodes})
     if opened.was_old:
         context.warn(
@@ -91,6 +92,7 @@ def resume(settings: Settings, terminal: Terminal, previous: Mapping[str, Any]) 
     urls = {name: url for url, name in journal.run.hosts.items()}
     hosts = [host._replace(url=host.url or urls.get(host.name, "")) for host in settings.hosts]
     context = Context(replace(settings, hosts=hosts), journal, terminal)
+    context.use_facts()
     context.use_manifest()
     return context
 

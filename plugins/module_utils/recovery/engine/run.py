@@ -21,8 +21,21 @@ class Operation(TypedDict):
     request: str
 
 
-class Request(TypedDict):
-    """A step that needs hosts or the operator. `task` is the role's task file that performs it."""
+class Question(TypedDict):
+    """A question of an `Interview`. If it has `choices`, the answer is one of them."""
+
+    name: str
+    text: str
+    is_secret: bool
+    choices: list[str]
+
+
+class _OptionalRequest(TypedDict, total=False):
+    input: dict[str, Any]
+
+
+class Request(_OptionalRequest):
+    """A step that needs hosts or the operator. `task` is the role's task file that performs it, and reads `input`."""
 
     step: str
     task: str
@@ -63,6 +76,8 @@ class Run(Stored):
         lock: the lock of the recovery directory. None in check mode.
         step, done: the code of the last finished step, and the codes of all of them.
         request: the step that is waiting for the playbook.
+        answered: the task of each prompt that this run has shown. No prompt is shown twice.
+        is_takeover: the operator's answer. See `Context.takes_over`.
         locks: the last results of `lock_node` or `lock_pods`, each with its host or pod in ``item``.
         locked_hosts: the hosts that the playbook has to unlock.
         host_settings: the `Operation.settings` of each host.
@@ -81,6 +96,8 @@ class Run(Stored):
     step: str = "start"
     done: list[str] = field(default_factory=list)
     request: Request | None = None
+    answered: list[str] = field(default_factory=list)
+    is_takeover: bool | None = None
     failure: Failure | None = None
     locks: list[dict[str, Any]] = field(default_factory=list)
     locked_hosts: list[str] = field(default_factory=list)

@@ -26,6 +26,8 @@ AUTH_OPTIONS = (
     *("aws_secret_key", "aws_security_token", "aws_iam_server_id", "region", "namespace"),
 )
 
+PKI_TOKEN = "signer"  # noqa: S105 - the name of a question
+
 
 class Host(NamedTuple):
     """An inventory host, with its variables vault_api_addr, vault_product and vault_quorum_node_id.
@@ -59,6 +61,9 @@ class Settings:
         failover_to: the site that a failover makes active. See `for_failover`.
         lock_id: ID of the locks on the nodes. By default, the journal has it.
         ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
+        binary: the variable vault_binary.
+        has_takeover_keys, takeover_result: what the task files of a takeover have registered.
+        typed: the answer to each `Question` by its name, which is None without a terminal.
         typed_confirmation and the other ``typed_`` options: the answers to the prompts. None until the prompt.
     """
 
@@ -85,6 +90,9 @@ class Settings:
     confirm: str = ""
     origin_isolated: bool = False
     takeover: bool | None = None
+    seal_lost: bool | None = None
+    binary: str = ""
+    pki_token: str = ""
     key_shares: list[str] = field(default_factory=list)
     auth: dict[str, Any] = field(default_factory=dict)
     previous_auth: list[dict[str, Any]] = field(default_factory=list)
@@ -115,6 +123,9 @@ class Settings:
     failover_planned_only: bool = False
     lock_id: str = ""
     ask_token: bool = False
+    has_takeover_keys: bool = False
+    takeover_result: dict[str, Any] = field(default_factory=dict)
+    typed: dict[str, Any] = field(default_factory=dict)
     typed_confirmation: str | None = None
     typed_token: str | None = None
     typed_login: str | None = None

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass
 from enum import Enum
-from typing import NamedTuple, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from ...base.errors import CustodesError
 from .context import Context
-from .run import Failure, Operation
+from .run import Failure, Operation, Question
 from .settings import Settings
 
 
@@ -33,9 +33,23 @@ class OnHosts(NamedTuple):
 
 
 class Prompt(NamedTuple):
-    """A question to the operator. The role's task file has the code of the step as its name."""
+    """A question to the operator. By default, the role's task file has the code of the step as its name."""
 
     get_answer: Callable[[Settings], str | None]
+    task: str = ""
+
+
+class Interview(NamedTuple):
+    """Questions that depend on the run. `Settings.typed` gets the answers. Without any, the step goes on at once."""
+
+    ask: Callable[[Context], list[Question]]
+
+
+class Tasks(NamedTuple):
+    """The role's task file with the code of the step as its name. `prepare` returns its input."""
+
+    prepare: Callable[[Context], dict[str, Any]]
+    have_run: Callable[[Settings], bool]
 
 
 @dataclass(frozen=True, eq=False)
@@ -49,7 +63,7 @@ class Work:
 
     number: int
     perform: Callable[[Context], None] | None = None
-    need: OnHosts | Prompt | None = None
+    need: OnHosts | Prompt | Interview | Tasks | None = None
 
 
 class BaseStep(Enum):

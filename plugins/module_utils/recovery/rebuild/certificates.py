@@ -12,8 +12,7 @@ from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from typing import Any, TypedDict
 
-from ...pki.chain import get_alt_names
-from ...pki.node_certificates import format_pem, list_requested_names, read_leaf
+from ...pki.node_certificates import format_pem, list_requested_names
 from ...pki.node_names import TEMPORARY_CA, is_address
 
 with suppress(ImportError):
@@ -31,32 +30,16 @@ class TemporaryCertificates(TypedDict):
 
     ca: str
     chains: dict[str, str]
-    expires_at: str
 
 
-def issue_temporary(
-    requests: Mapping[str, str], previous: TemporaryCertificates | None = None
-) -> TemporaryCertificates:
-    """Sign the request of each host. Store the result before a host gets it, and pass it as `previous` on a resume.
-
-    If a host, a key or a name is new, the result has a new CA, and every host needs its new files.
-    """
+def issue_temporary(requests: Mapping[str, str]) -> TemporaryCertificates:
+    """Sign the request of each host with a new CA."""
     parsed = {host: x509.load_pem_x509_csr(pem.encode()) for host, pem in requests.items()}
-    if previous and all(_answers(previous["chains"].get(host), request) for host, request in parsed.items()):
-        return previous
     authority = _Authority([name for request in parsed.values() for name in list_requested_names(request)])
     root = authority.certificate
     # With the CA in the chain, a later run can get it from the host. The kit lacks the CA of a rehearsal.
     chains = {host: format_pem(authority.sign(request), root) for host, request in parsed.items()}
-    return {"ca": format_pem(root), "chains": chains, "expires_at": root.not_valid_after_utc.isoformat()}
-
-
-def _answers(chain: str | None, request: x509.CertificateSigningRequest) -> bool:
-    if not chain:
-        return False
-    leaf = read_leaf(chain)
-    has_names = set(list_requested_names(request)) <= set(get_alt_names(leaf))
-    return has_names and leaf.public_key() == request.public_key()
+    return {"ca": format_pem(root), "chains": chains}
 
 
 class _Authority:

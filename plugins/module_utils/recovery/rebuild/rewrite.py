@@ -16,9 +16,9 @@ from ...formats import hcl
 from ...node import server_texts
 from ...node.listeners import choose_api_listener, is_loopback, list_tcp_listeners
 from ...node.saved_server import PLACEHOLDER, Kind, SavedServer, select
-from ...vault.configuration import Configuration
+from ...vault.configuration import Configuration, is_true
 from ...vault.products import OPENBAO, variable_names
-from .rewrite_config import Identity, is_omitted, rewrite_config
+from .rewrite_config import WILDCARDS, Identity, is_omitted, rewrite_config
 
 _JOIN_CA = "custodes-join-ca.pem"
 _REMOVED_VARIABLES = ("CLUSTER_INTERFACE", "RAFT_RETRY_JOIN_AS_NON_VOTER", "RAFT_NON_VOTER")
@@ -66,8 +66,27 @@ def plan_hosts(
     sources = [name if name in saved else next(others) for name in names]
     nodes = [_Node(host, source, saved[source]) for host, source in zip(hosts, sources)]
     old_names = sorted({*saved, *(name for server in saved.values() for name in server["names"])})
-    shared_name = _find_shared_name(saved)
+    shared_name = find_shared_name(saved)
     return {node.host.name: node.plan(nodes, old_names, shared_name, is_seal_lost=is_seal_lost) for node in nodes}
+
+
+def list_old_urls(saved: Mapping[str, SavedServer]) -> list[str]:
+    """Return the addresses at which the saved servers may still run."""
+    urls = {_Node(NewHost(host, name), host, server).url for host, server in saved.items() for name in server["names"]}
+    return sorted(urls)
+
+
+def listens_everywhere(saved: Mapping[str, SavedServer]) -> bool:
+    """Return whether each server accepts requests at all addresses of its host."""
+    return all(choose_api_listener(_read_config(one), one["port"]).host in WILDCARDS for one in saved.values())
+
+
+def has_seal(saved: Mapping[str, SavedServer]) -> bool:
+    """Return whether the servers unseal themselves."""
+    seals = [seal for server in saved.values() for seal in _read_config(server).list_seals({})]
+    has_stanza = any(seal.type != "shamir" and not is_true(seal.options.get("disabled")) for seal in seals)
+    variables = {name for server in saved.values() for name in server["seal_variables"]}
+    return has_stanza or not variables.isdisjoint(variable_names("SEAL_TYPE"))
 
 
 def describe_plan(plan: HostPlan) -> list[str]:
@@ -110,7 +129,7 @@ def _read_config(server: SavedServer) -> Configuration:
     return Configuration((entry["path"], entry["content"]) for entry in select(server["entries"], "config"))
 
 
-def _find_shared_name(saved: Mapping[str, SavedServer]) -> str:
+def find_shared_name(saved: Mapping[str, SavedServer]) -> str:
     """Return the one name that the old nodes expected in the certificates of all peers, or ""."""
     items = [item for server in saved.values() for file in _read_config(server).files for item in hcl.walk(file.body)]
     names = {str(hcl.decode(item.value)) for item in items if item.keys == ("leader_tls_servername",)}

@@ -16,7 +16,7 @@ from ...vault.configuration import Configuration
 _ADDRESSES = ("api_addr", "cluster_addr", "redirect_addr", "advertise_addr")
 _MEMBERSHIP = (*_ADDRESSES, "node_id", "retry_join", "retry_join_as_non_voter", "non_voter")
 _ANY_IPV4 = "0.0.0.0"  # noqa: S104 - the server must be reachable
-_WILDCARDS = ("", _ANY_IPV4, "[::]")
+WILDCARDS = ("", _ANY_IPV4, "[::]")
 
 
 class Identity(NamedTuple):
@@ -74,7 +74,7 @@ def _rewrite_listeners(listeners: Sequence[Listener], ip: str) -> dict[int, list
 def _move(host: str, ip: str) -> str:
     if is_loopback(host):
         return host
-    if host in _WILDCARDS:
+    if host in WILDCARDS:
         return "[::]" if "[" in ip else host
     return ip or _ANY_IPV4
 

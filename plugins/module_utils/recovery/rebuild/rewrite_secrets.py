@@ -46,7 +46,7 @@ class _Filler:
         kind, path, text = entry["kind"], entry["path"], entry.get("content", "")
         if path in self._secrets:
             text = self._secrets[path]
-            text = rewrite_variables(kind, text, self._plan) if kind == "script" else _encode(path, text)
+            text = self._fill_script(path, text) if kind == "script" else _encode(path, text)
         elif kind == "config":
             text = server_texts.format_config(server_texts.map_options(hcl.parse(text).items, self._fill_option))
         elif kind == "unit":
@@ -57,6 +57,10 @@ class _Filler:
         else:
             return entry
         return {**entry, "content": text}
+
+    def _fill_script(self, path: str, content: str) -> str:
+        text = base64.b64decode(_encode(path, content)).decode(errors="replace")
+        return rewrite_variables("script", text, self._plan)
 
     def _fill_value(self, value: str) -> str | None:
         if match := PLACEHOLDER.fullmatch(value):

@@ -141,5 +141,8 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
             "KMS, follow the runbook vault-kms-lost.md. Delete the folder downloads beside the record, because the "
             "shares unseal the snapshot in it."
         )
+    node_problems += journal.get("rebuild", {}).get("actions", ())
+    if journal.get("has_incomplete_takeover"):
+        node_problems.append("Finish the takeover, as the line about the backups describes.")
     node_problems += (journal.get("failover") or {}).get("actions", ())
     return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]

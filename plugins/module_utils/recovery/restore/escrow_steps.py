@@ -47,8 +47,12 @@ class _Usable(NamedTuple):
 def find_escrow(context: Context) -> None:
     """If the nodes have no seal, look for an escrow snapshot. Without one, the plan refuses the seal of the nodes."""
     nodes = [node.to_dict() for node in read_cluster(context.pollers(context.running)).nodes if node.reachable]
-    if set(map(get_seal_type, nodes)) != {"shamir"}:
-        return
+    if set(map(get_seal_type, nodes)) == {"shamir"}:
+        choose_escrow(context)
+
+
+def choose_escrow(context: Context) -> None:
+    """Look for an escrow snapshot, and keep the number of key shares that it needs."""
     candidates = _list_candidates(context)
     if not candidates:
         labels = [open_store(options).label for options in _list_escrow_stores(context)]

@@ -52,7 +52,7 @@ from .origin import check_origin
 from .plan import NOTHING, REPLACE, VERIFY
 from .progress import RestorePlan, RestoreRun
 from .requirements import find_missing_stanzas
-from .risks import assess, summarize
+from .risks import Risk, assess, summarize
 
 _QUERY_SECONDS = 3.0
 
@@ -310,13 +310,19 @@ def check_risks(context: Context) -> None:
     If the leases are the only such risk, the next step asks the operator.
     """
     settings = context.settings
-    _count_key_shares(context)
+    count_key_shares(context)
     checks = _list_node_checks(context)
     is_restored = context.run.action == VERIFY
     if not is_restored and not settings.allow_audit_removal:
         _check_audit_stanzas(context, checks)
     clients = [context.client(url) for url in context.running]
     risks = assess(context.state["chosen"], clients, checks, settings.shares, restored=is_restored)
+    judge_risks(context, risks)
+
+
+def judge_risks(context: Context, risks: Sequence[Risk]) -> None:
+    """Show and keep the risks. Raises RecoveryError for one that the operator must accept with a variable."""
+    settings = context.settings
     summary = context.clean(summarize(risks, settings.accepted_risks))
     context.say(summary["notes"])
     stopping = [risk for risk in risks if risk.stops and risk.kind not in settings.accepted_risks]
@@ -336,7 +342,8 @@ def check_lease_answer(context: Context) -> None:
         raise RecoveryError(context.journal.get(RestoreRun).lease_refusal)
 
 
-def _count_key_shares(context: Context) -> None:
+def count_key_shares(context: Context) -> None:
+    """Raise RecoveryError if the key shares are invalid or too few."""
     settings, run = context.settings, context.run
     if run.key_threshold:
         settings.check_shares()

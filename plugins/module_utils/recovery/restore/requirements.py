@@ -117,7 +117,7 @@ def _advise_on_unreachable_nodes(nodes: Sequence[NodeState], source: Source) -> 
     advice = (
         "No node is responding. If the nodes still have their data, start Vault there. If you are certain that all "
         "data is lost, start Vault on new nodes with empty data directories, and run the playbook again. "
-        "If you have a configuration snapshot, the playbook rebuild_vault does both on bare hosts."
+        "A recovery kit with saved servers does both on blank hosts."
     )
     product = known_product(source.manifest)
     return advice + seal_startup_advice(source.seal_type, product)

@@ -54,7 +54,7 @@ class Step(BaseStep):
         2, preflight_steps.note_origin, OnHosts("Query the source cluster again", preflight_steps.request_origin)
     )
     CHECK_RISKS = Work(2, preflight_steps.check_risks)
-    ASK_LEASES = Work(2, preflight_steps.check_lease_answer, Prompt(lambda settings: settings.typed_lease_answer))
+    ASK_LEASES = Work(2, preflight_steps.check_lease_answer, prompts.LEASES)
     QUERY_ORIGIN_AGAIN = Work(
         2, preflight_steps.note_origin, OnHosts("Query the source cluster again", preflight_steps.request_origin)
     )

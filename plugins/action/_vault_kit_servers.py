@@ -1,0 +1,45 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Write the recovery kit with the saved servers."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import (
+    recall_servers,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import saved_servers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets, to_plain
+
+SPEC: dict[str, dict[str, Any]] = {"hosts": {"type": "list", "elements": "str", "required": True}}
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task. It does not fail, because the backups work without the saved servers."""
+        super().run(tmp, task_vars)
+        hosts, variables = self.validate_argument_spec(argument_spec=SPEC)[1]["hosts"], task_vars or {}
+        plan = to_plain(self._templar.template(variables["__save_servers_plan"]))
+        results = {host: to_plain(variables["hostvars"][host].get("__vault_saved_server", {})) for host in hosts}
+        kit, check_mode = CurrentKit(self._templar, variables, plan["kit_directory"]), self._task.check_mode
+        try:
+            saved = saved_servers.combine(results, recall_servers(kit.path))
+            saved, record = saved_servers.complete(saved, plan["connection"], may_log_in=not check_mode)
+            options = {**plan["kit"], "servers": saved}
+            written = kit.write(plan["kit_password"], options, check_mode=check_mode)
+        except CustodesError as error:
+            message = hide(str(error), plan, [plan["kit_password"], list_login_secrets(plan["connection"])])
+            Display().warning(f"The kit lacks the current servers. {message}")
+            return {"changed": False}
+        record["cluster_id"] = options["cluster_id"]
+        return {"changed": written["changed"], "notes": written["notes"], "record": record}

@@ -1,0 +1,76 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide the next step of recover_vault: a restore, which may first build its servers and finally take over."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ..common.prompts import lacks_key_shares
+from ..engine.context import Context
+from ..engine.step import BaseStep, skip_passed
+from ..restore.decide import RESTORE
+from ..restore.progress import RestoreRun
+from ..restore.steps import Step as RestoreStep
+from .progress import RebuildRun
+from .steps import Step
+
+
+def decide(context: Context) -> BaseStep | None:
+    """Return the restore's next step, unless a step of this package comes before it."""
+    step = RESTORE.decide(context)
+    if step is RestoreStep.INSPECT:
+        return next(skip_passed(_before_restore(context), context.run.done), step)
+    if step is RestoreStep.WAIT_REDUNDANT:
+        # Autopilot makes the nodes voters meanwhile.
+        return next(skip_passed(_after_restore(context), context.run.done), step)
+    return step
+
+
+def _before_restore(context: Context) -> Iterator[Step]:
+    progress = context.journal.get(RebuildRun)
+    if progress.reports:
+        yield Step.PREPARE_SERVERS
+        if progress.installs:
+            yield Step.ASK_FOR_PLAN
+            yield Step.PLAN_SERVERS
+        yield Step.ASK_PURPOSE
+    if _moves_backups(context):
+        yield Step.ASK_TAKEOVER_KEYS
+    if progress.reports and not context.run.check_mode:
+        yield Step.ASK_SERVER_SECRETS
+    if progress.installs:
+        yield from _build(context)
+
+
+def _build(context: Context) -> Iterator[Step]:
+    restore = context.journal.get(RestoreRun)
+    if lacks_key_shares(context.run, context.settings):
+        yield Step.ASK_SHARES_EARLY
+    if restore.has_escrow:
+        yield Step.COMBINE_EARLY
+    yield Step.CHECK_RISKS_EARLY
+    if restore.lease_refusal:
+        yield Step.ASK_LEASES_EARLY
+    if context.run.check_mode:
+        yield Step.END_WITH_PLAN
+        return
+    yield Step.INSTALL_SERVERS
+    yield Step.START_SERVERS
+
+
+def _after_restore(context: Context) -> Iterator[Step]:
+    if context.state.get("rebuild", {}).get("temporary_ca"):
+        yield Step.SIGN_CERTIFICATES
+    if context.journal.get(RebuildRun).signed:
+        yield Step.REPLACE_CERTIFICATES
+    if _moves_backups(context):
+        yield Step.TAKE_OVER
+
+
+def _moves_backups(context: Context) -> bool:
+    return bool(context.takes_over and context.run.hosts)
+
+
+RECOVERY = RESTORE._replace(steps=(*RESTORE.steps, *Step), decide=decide)

@@ -1,0 +1,207 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps before a blank host is changed: get the programs, plan the servers, and check the answers."""
+
+from __future__ import annotations
+
+from ...node.origin_query import query_nodes
+import time
+from collections.abc import Iterator
+
+from ...backup.server_files import download
+from ...base.errors import RecoveryError, StoreError
+from ...node.blank_host import HostState
+from ...node.check_results import FAILED
+from ...node.saved_server import Entry, select
+from ...snapshot.passport import get_passport
+from ..engine.context import Context
+from ..restore import escrow_steps, preflight_steps
+from ..restore.origin import check_origin
+from ..restore.progress import RestoreRun
+from ..restore.requirements import FREE_SPACE_FACTOR, Source
+from ..restore.risks import check_key_shares, find_risks
+from . import questions
+from .program import choose_programs, find_program_problem, read_binary
+from .progress import RebuildRun
+from .rewrite import describe_plan, list_old_urls
+from .survey import PROBE_SECONDS, plan_servers
+
+_TAKEOVER = "the new nodes write their snapshots to production's store, and the kit then describes them."
+_REHEARSAL = "the store and the kit stay as they are, and the new cluster has no backups."
+
+
+def prepare(context: Context) -> None:
+    """Refuse a living source cluster, and download the programs."""
+    progress, restore = context.journal.get(RebuildRun), context.journal.get(RestoreRun)
+    urls = dict.fromkeys([*restore.origin_urls, *list_old_urls(progress.servers)])
+    restore.origin_urls = [url for url in urls if url not in context.nodes]
+    _check_origin(context, is_isolated=context.settings.origin_isolated)
+
+    progress.installs = _needs_installation(context)
+    if progress.installs:
+        _download(context)
+        progress.program_problem = "" if context.settings.binary else _find_program_problem(context)
+    elif context.settings.seal_lost and context.state.get("rebuild", {}).get("has_seal"):
+        raise RecoveryError(
+            "Cannot leave the seal out: an earlier run has initialized these servers with it. Reinstall the hosts."
+        )
+
+
+def _needs_installation(context: Context) -> bool:
+    if any(context.journal.data.get(fact) for fact in ("temporary_cluster_id", "restore")):
+        reports = context.journal.get(RebuildRun).reports.values()
+        return any(report["survey"]["state"] == HostState.BLANK.value for report in reports)
+    # An operator may have finished a failed run by hand. The restore judges such a cluster.
+    return not any(response["cluster_id"] for response in query_nodes(context.nodes, None, PROBE_SECONDS))
+
+
+def _check_origin(context: Context, *, is_isolated: bool) -> None:
+    urls = context.journal.get(RestoreRun).origin_urls
+    responses = []
+    for host, report in context.journal.get(RebuildRun).reports.items():
+        responses += [{**one, "from": host} for one in report["origin_responses"] if one["url"] in urls]
+    cluster_id = Source.of(context.state["chosen"]).manifest.get("cluster_id")
+    result, explanation = check_origin(responses, urls, cluster_id, is_isolated)
+    if result == FAILED:
+        raise RecoveryError(explanation)
+
+
+def _list_missing(progress: RebuildRun, host: str) -> list[Entry]:
+    present = progress.reports[host]["survey"]["large_files"]
+    entries = select(progress.plans[host]["server"]["entries"], "large")
+    return [entry for entry in entries if entry["sha256"] not in present]
+
+
+def _download(context: Context) -> None:
+    progress = context.journal.get(RebuildRun)
+    replaced = [server["program"] for server in progress.servers.values() if context.settings.binary]
+    wanted = {entry["sha256"]: entry for host in progress.plans for entry in _list_missing(progress, host)}
+    for sha256, entry in wanted.items():
+        if sha256 not in progress.stored or entry["path"] in replaced:
+            continue
+        directory = None if context.run.check_mode else preflight_steps.make_downloads(context)
+        try:
+            progress.files[sha256] = str(download(context.settings.stores, sha256, entry["size"], directory))
+        except StoreError as error:
+            context.warn(f"The saved {entry['path']} is unusable. {error}")
+
+
+def _list_available(progress: RebuildRun, host: str) -> list[str]:
+    return [*progress.files, *progress.reports[host]["survey"]["large_files"]]
+
+
+def _find_program_problem(context: Context) -> str:
+    progress = context.journal.get(RebuildRun)
+    version = Source.of(context.state["chosen"]).manifest.get("vault_version") or ""
+    for host, planned in progress.plans.items():
+        machine = progress.reports[host]["survey"]["machine"]
+        if problem := find_program_problem(planned["server"], machine, version, _list_available(progress, host)):
+            return problem
+    return ""
+
+
+def plan(context: Context) -> None:
+    """Plan the server of each host, and show the plan."""
+    progress = context.journal.get(RebuildRun)
+    is_seal_lost = questions.is_seal_lost(context)
+    binary = _read_binary(context)
+    for host, planned in plan_servers(progress, is_seal_lost=is_seal_lost).items():
+        machine = progress.reports[host]["survey"]["machine"]
+        progress.plans[host] = choose_programs(planned, machine, _list_available(progress, host), binary)
+        _check_space(context, host)
+
+    if questions.get_seal_type(context) == "shamir":
+        context.run.seal_type = "shamir"
+        context.run.key_threshold = get_passport(context.state["chosen"])["threshold"]
+    elif is_seal_lost:
+        _find_escrow(context)
+    context.say(context.clean(["Plan for the blank hosts:", *_iter_plan(context)]))
+
+
+def _read_binary(context: Context) -> Entry | None:
+    progress = context.journal.get(RebuildRun)
+    if path := questions.get_binary(context):
+        binary = read_binary(path)
+        progress.files[binary["sha256"]] = binary["path"]
+        return binary
+    if progress.program_problem:
+        raise RecoveryError(
+            f"Cannot build the servers: {progress.program_problem}. Set vault_binary to the path of that program on "
+            "the controller, in the snapshot's version or a newer one."
+        )
+    return None
+
+
+def _check_space(context: Context, host: str) -> None:
+    progress = context.journal.get(RebuildRun)
+    programs = sum(entry["size"] for entry in _list_missing(progress, host))
+    data = FREE_SPACE_FACTOR * (context.state["chosen"].get("state_size") or 0)
+    # The uploaded copy of the programs is deleted before the restore.
+    needed, free = programs + max(programs, data), progress.reports[host]["survey"]["free_bytes"]
+    if free < needed:
+        raise RecoveryError(
+            f"Cannot build a server on {host}: it needs {needed >> 20} MiB, but /var/tmp, the program's directory or "
+            f"the data directory has only {free >> 20} MiB free. Free up disk space."
+        )
+
+
+def _find_escrow(context: Context) -> None:
+    context.run.seal_type = "shamir"
+    escrow_steps.choose_escrow(context)
+    if not context.journal.get(RestoreRun).has_escrow:
+        raise RecoveryError(
+            f"Cannot recover without the key of the {questions.get_seal_type(context)} seal: there is no escrow "
+            "snapshot. If one is in another store, set vault_escrow_stores. See the runbook vault-kms-lost.md."
+        )
+
+
+def _iter_plan(context: Context) -> Iterator[str]:
+    progress, chosen = context.journal.get(RebuildRun), context.state["chosen"]
+    for planned in progress.plans.values():
+        first, *details = describe_plan(planned)
+        yield f"  - {first}"
+        yield from (f"    {line}" for line in details)
+    if uncertified := ", ".join(progress.list_uncertified()):
+        yield f"  - Create private keys on {uncertified}, and start behind a temporary CA."
+    yield f"  - Restore {chosen.get('name') or chosen['path']}, taken {chosen.get('taken_at') or 'at an unknown time'}."
+    if uncertified and progress.own_pki:
+        yield f"  - With your token, let the restored mount {progress.own_pki['mount']} sign their certificates."
+    for need in questions.list_open_needs(progress):
+        yield f"  - You must enter {need['description']}."
+    if context.takes_over is None:
+        yield f"In a takeover, {_TAKEOVER}"
+        yield f"In a rehearsal, {_REHEARSAL}"
+        yield "Without a terminal, the run is a rehearsal, unless vault_recovery_takeover is true."
+
+
+def note_purpose(context: Context) -> None:
+    """Keep and show whether this run replaces production."""
+    if context.takes_over is None and context.run.check_mode:
+        return
+    context.run.is_takeover = questions.is_takeover(context)
+    if context.takes_over:
+        # Two living clusters must not write to one store, however well they are isolated.
+        _check_origin(context, is_isolated=False)
+        context.say([f"This run is a TAKEOVER: {_TAKEOVER}"])
+    else:
+        context.say([f"This run is a REHEARSAL: {_REHEARSAL}"])
+
+
+def check_secrets(context: Context) -> None:
+    """Fail if a withheld value is missing, because the server would silently run without that setting."""
+    needs = questions.list_open_needs(context.journal.get(RebuildRun))
+    answered = questions.read_typed_secrets(needs, context.settings.typed)
+    if missing := [f"{need['name']} ({need['description']})" for need in needs if need["name"] not in answered]:
+        raise RecoveryError(
+            f"Cannot build the servers: there is no terminal to ask for {', '.join(missing)}. Set these names in the "
+            f"dictionary {questions.SECRETS}. An empty value omits the setting."
+        )
+
+
+def check_risks(context: Context) -> None:
+    """Judge the risks that need no node. The restore shows the others."""
+    chosen = context.state["chosen"]
+    preflight_steps.count_key_shares(context)
+    risks = [*find_risks(chosen, {}, {}, time.time()), *check_key_shares(chosen, context.settings.shares)]
+    preflight_steps.judge_risks(context, [risk for risk in risks if risk.stops or context.run.check_mode])

@@ -1,0 +1,61 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The progress of one run that builds the servers. facts.Rebuild has what the next run needs."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any, TypedDict
+
+from ...node.blank_host import Survey
+from ...node.saved_server import SavedServer
+from ...pki.own_pki import OwnPki
+from ..engine.stored import Stored
+from .rewrite import HostPlan
+
+
+class Report(TypedDict):
+    """A host, and what the operator has set for it.
+
+    Attributes:
+        given_secrets: the names in vault_recovery_server_secrets.
+        chain, root: the operator's certificate with its issuers, and the root that it ends at. Otherwise "".
+        ca: the certificates in the CA files of the kit and of the operator, or "".
+    """
+
+    survey: Survey
+    origin_responses: list[dict[str, Any]]
+    given_secrets: list[str]
+    chain: str
+    root: str
+    ca: str
+
+
+@dataclass
+class RebuildRun(Stored):
+    """It is empty unless the hosts are blank, or have the servers that an interrupted run has built.
+
+    Attributes:
+        servers, stored, own_pki: the content of the kit's servers.json.
+        addresses: the name or the IP address of each host in its URL.
+        installs: whether this run installs the servers. Once a node has data, a resumed run does not.
+        files: the path of each program and plugin on the controller, by its checksum.
+        program_problem: why the recovery needs vault_binary, or "".
+        signed: the chain and the root that the cluster's own PKI has issued for each host.
+    """
+
+    servers: dict[str, SavedServer] = field(default_factory=dict)
+    stored: list[str] = field(default_factory=list)
+    own_pki: OwnPki | None = None
+    reports: dict[str, Report] = field(default_factory=dict)
+    addresses: dict[str, str] = field(default_factory=dict)
+    installs: bool = False
+    files: dict[str, str] = field(default_factory=dict)
+    program_problem: str = ""
+    plans: dict[str, HostPlan] = field(default_factory=dict)
+    signed: dict[str, dict[str, str]] = field(default_factory=dict)
+
+    def list_uncertified(self) -> list[str]:
+        """Return the hosts that need a certificate, and have none from the operator."""
+        return [host for host, plan in self.plans.items() if plan["server"]["tls"] and not self.reports[host]["chain"]]

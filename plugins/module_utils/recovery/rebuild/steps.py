@@ -1,0 +1,46 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps that a restore gains on blank hosts and in a takeover. decide.py says when each is needed."""
+
+from __future__ import annotations
+
+from ..common import end_steps, prompts
+from ..engine.step import BaseStep, Interview, OnHosts, Tasks, Work
+from ..restore import escrow_steps, preflight_steps
+from . import certificate_steps, host_steps, plan_steps, questions, takeover_steps
+
+
+class Step(BaseStep):
+    """No run goes back in this list. All questions come before INSTALL_SERVERS, which is the first change."""
+
+    PREPARE_SERVERS = Work(2, plan_steps.prepare)
+    ASK_FOR_PLAN = Work(2, need=Interview(questions.list_for_plan))
+    PLAN_SERVERS = Work(2, plan_steps.plan)
+    ASK_PURPOSE = Work(2, plan_steps.note_purpose, Interview(questions.list_for_purpose))
+    ASK_TAKEOVER_KEYS = Work(2, need=Tasks(lambda _context: {}, lambda settings: settings.has_takeover_keys))
+    ASK_SERVER_SECRETS = Work(2, plan_steps.check_secrets, Interview(questions.list_for_secrets))
+    ASK_SHARES_EARLY = Work(2, need=prompts.KEY_SHARES._replace(task="ask_key_shares"))
+    COMBINE_EARLY = Work(2, escrow_steps.combine)
+    CHECK_RISKS_EARLY = Work(2, plan_steps.check_risks)
+    ASK_LEASES_EARLY = Work(2, preflight_steps.check_lease_answer, prompts.LEASES._replace(task="ask_leases"))
+    END_WITH_PLAN = Work(2, end_steps.discard)
+
+    INSTALL_SERVERS = Work(
+        2,
+        host_steps.note_install,
+        OnHosts("Install the servers", host_steps.request_install, host_steps.intend_install),
+    )
+    START_SERVERS = Work(2, host_steps.note_start, OnHosts("Start the new servers", host_steps.request_start))
+
+    SIGN_CERTIFICATES = Work(6, certificate_steps.sign)
+    REPLACE_CERTIFICATES = Work(
+        6,
+        certificate_steps.note_replacement,
+        OnHosts("Load the certificates of the cluster's PKI", certificate_steps.request_replacement),
+    )
+    TAKE_OVER = Work(
+        6,
+        takeover_steps.note_takeover,
+        Tasks(takeover_steps.describe_takeover, lambda settings: bool(settings.takeover_result)),
+    )

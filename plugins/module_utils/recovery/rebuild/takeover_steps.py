@@ -1,0 +1,36 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The step in which the recovered nodes take over the backups. playbooks/tasks/take_over.yml does the work."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ..common.backup_steps import PROTECT
+from ..engine.context import Context
+from ..engine.facts import Backups
+
+
+def describe_takeover(context: Context) -> dict[str, Any]:
+    """Return the input of the tasks. From now on, ``latest`` means another snapshot than a resumed run needs."""
+    context.state["taken_over_from"] = context.state["chosen"].get("name", "")
+    run, settings = context.run, context.settings
+    units = {host: known.get("unit", "") for host, known in run.host_settings.items()}
+    nodes = {host: {"url": url, "service": units.get(host, "")} for url, host in run.hosts.items()}
+    return {"nodes": nodes, "ca_cert": settings.ca_cert, "tls_server_name": settings.tls_server_name}
+
+
+def note_takeover(context: Context) -> None:
+    """Record whether the backups run. The data is readable, so a problem does not fail the recovery."""
+    result = context.settings.takeover_result
+    sentences = [f"The store has the new snapshot {result['snapshot']}."] if result["snapshot"] else []
+    if result["problem"]:
+        sentences += [result["problem"], f"To finish the takeover, run {PROTECT}."]
+    detail = context.hide(" ".join([*sentences, *result["notes"]]))
+    backups = Backups(running=bool(result["snapshot"]), detail=detail)
+    context.record(
+        "Take over the backups",
+        {"backups": backups, "has_incomplete_takeover": bool(result["problem"])},
+        snapshot=result["snapshot"],
+    )

@@ -1,0 +1,112 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Perform a rebuild's operation on a host. The journal has the operation, so its secrets are added only here."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.parsing.dataloader import DataLoader
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import get_alt_names
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import read_leaf
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.questions import (
+    SECRETS,
+    read_typed_secrets,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.rewrite import HostPlan
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.rewrite_secrets import fill_secrets
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.node_certificates import (
+    read_ca_files,
+    read_operator_certificate,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
+
+Result = dict[str, Any]
+
+
+@dataclass(frozen=True, repr=False)
+class RebuildHost:
+    """One host. `call` runs a step of the module _vault_server_host, and `lock` performs the operation ``lock``."""
+
+    name: str
+    task_vars: Mapping[str, Any]
+    connection: Any
+    loader: DataLoader
+    call: Callable[[str, Mapping[str, Any]], Result]
+    lock: Callable[[Result], Result]
+
+    def perform(self, options: Mapping[str, Any]) -> Result:
+        """Return the result of the operation. Raises AnsibleError."""
+        steps = {"survey": self._survey, "install": self._install, "start": self._start}
+        try:
+            return steps[options["step"]](to_plain(options))
+        except CustodesError as error:
+            return {"failed": True, "msg": str(error)}
+
+    @property
+    def _variables(self) -> Mapping[str, Any]:
+        variables: Mapping[str, Any] = self.task_vars["hostvars"][self.name]
+        return variables
+
+    def _survey(self, options: Result) -> Result:
+        result = self.call("survey", {**options, "address": self._read_ssh_address() or self.name})
+        if result.get("failed"):
+            return result
+        survey = result["survey"]
+        report = {"survey": survey, "origin_responses": result["origin_responses"]}
+        try:
+            names = [*options["certificate_names"], *survey["addresses"]]
+            given = read_operator_certificate(self.loader, self._variables, names)
+            report.update(chain=given.chain if given else "", root=given.ca if given else "")
+            report.update(given_secrets=list(self._read_given_secrets()), ca=read_ca_files(self._variables))
+        except (CustodesError, AnsibleError) as error:
+            # These variables must not stop a recovery onto running servers.
+            survey["problems"].append(str(error).rstrip("."))
+        return {"report": report}
+
+    def _read_ssh_address(self) -> str:
+        """Return the host's address at which SSH arrives, or "". sudo would drop the variable."""
+        words = self.connection.exec_command('echo "$SSH_CONNECTION"', sudoable=False)[1].split()
+        return str(words[-2].decode(errors="replace")) if len(words) >= 4 else ""
+
+    def _read_given_secrets(self) -> dict[str, str]:
+        given = read_set(self._variables, [SECRETS]).get(SECRETS, {})
+        if not isinstance(given, dict) or not all(isinstance(value, str | None) for value in given.values()):
+            raise RecoveryError(f"{SECRETS} must be a dictionary of strings. Put its values in quotes.")
+        return {name: value or "" for name, value in given.items()}
+
+    def _read_secrets(self, plan: HostPlan) -> dict[str, str]:
+        typed = to_plain(self.task_vars.get("__vault_recovery_interview", {})).get("answers", {})
+        return {**read_typed_secrets(plan["server"]["needs"], typed), **self._read_given_secrets()}
+
+    def _install(self, options: Result) -> Result:
+        plan = options["plan"]
+        job = {**plan, **fill_secrets(plan, self._read_secrets(plan), options["secret_files"]), "key": options["key"]}
+        lock = self.lock(options["lock"])
+        if lock.get("failed"):
+            return lock
+        if lock["other_holder"]:
+            return {"lock": lock}
+        try:
+            with uploaded(self.connection, self.name, options["files"]) as uploads:
+                result = self.call(
+                    "install", {**job, "uploads": uploads, "recovery_id": options["lock"]["holder"]["id"]}
+                )
+        except AnsibleError as error:
+            result = {"failed": True, "msg": str(error)}
+        return {**result, "lock": lock}
+
+    def _start(self, options: Result) -> Result:
+        plan, chain = options["plan"], options["chain"]
+        names = [name.replace("*", "any") for name in get_alt_names(read_leaf(chain))] if chain else []
+        given = read_operator_certificate(self.loader, self._variables, names) if names else None
+        key = given.key if given else ""
+        # The journal of a server that does not start can quote a secret.
+        secrets = [key, *self._read_secrets(plan).values()]
+        return self.call("start", {**plan, "chain": chain, "ca": options["ca"], "private_key": key, "secrets": secrets})
