@@ -5,11 +5,11 @@
 
 from __future__ import annotations
 
-from ..backup.restore_note import NOTE_FILE
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
+from ..backup.restore_note import NOTE_FILE
 from ..base.errors import ServiceError
 from ..base.files import explain
 from ..base.paths import remove_empty_directory, remove_tree

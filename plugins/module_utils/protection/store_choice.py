@@ -5,15 +5,14 @@
 
 from __future__ import annotations
 
-from ..stores.credentials import is_refusal
 from collections.abc import Mapping, Sequence
 from functools import reduce
 from typing import Any
 
-from ..base.errors import ProtectionError, RefusedError, S3Error, StoreError
+from ..base.errors import ProtectionError, StoreError
 from ..base.secret_values import clean_secrets
 from ..stores import open_store
-from ..stores.credentials import CREDENTIALS, QUESTIONS, drop_credentials, has_credentials
+from ..stores.credentials import CREDENTIALS, QUESTIONS, drop_credentials, has_credentials, is_refusal
 from ..stores.options import REQUIRED, parse_stores
 from . import agents, buckets, storage
 from .observation import Cluster

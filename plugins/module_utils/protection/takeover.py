@@ -5,20 +5,18 @@
 
 from __future__ import annotations
 
-from ..vault.login_history import LoginHistory
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from dataclasses import replace
 from enum import Enum
 from typing import Any, NamedTuple
 
-from ..base.errors import ProtectionError, VaultAuthError
+from ..base.errors import ProtectionError
 from ..base.secret_values import clean_secrets
 from ..kit.store_access import VARIABLE
 from ..stores.credentials import CREDENTIALS, QUESTIONS, has_credentials
 from ..stores.options import parse_stores
-from ..vault import auth
 from ..vault.connection import Connection
+from ..vault.login_history import LoginHistory
 from ..vault.own_objects import RECOVERY, RESTORE_TEST
 from . import saved_agent, storage
 from .access import SPARE

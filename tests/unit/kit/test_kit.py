@@ -3,7 +3,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test what a recovery kit holds, and that an update loses nothing. Ansible itself reads the kit back."""
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
 import json
 import os
 import re
@@ -34,6 +33,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.secrets import SECRETS
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import with_token
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 

@@ -5,11 +5,9 @@
 
 from __future__ import annotations
 
-import json
 import os
 import ssl
 from contextlib import suppress
-from pathlib import Path
 
 import pytest
 from ansible.parsing.dataloader import DataLoader

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-from ...node.origin_query import query_nodes
 import time
 from collections.abc import Iterator
 
@@ -13,6 +12,7 @@ from ...backup.server_files import download
 from ...base.errors import RecoveryError, StoreError
 from ...node.blank_host import HostState
 from ...node.check_results import FAILED
+from ...node.origin_query import query_nodes
 from ...node.saved_server import Entry, select
 from ...snapshot.passport import get_passport
 from ..engine.context import Context
