@@ -22,7 +22,6 @@ _DESCRIBE_SERVER = f"""
 cksum {handmade.PROGRAM} {handmade.PLUGIN}
 stat -c '%n %U %G %a' {handmade.PROGRAM} {handmade.PLUGIN} {handmade.ENVIRONMENT} /srv/secrets/raft /var/log/secrets
 systemctl show --property=User,ProtectSystem,NoNewPrivileges,ReadWritePaths,UnitFileState,ActiveState {handmade.SERVICE}
-find {handmade.AUDIT_LOG} -size +0
 find {handmade.KEY} -perm /o=r
 """
 _PRIVATE_KEY = re.compile(rb"PRIVATE KEY-----(\s|\\n)+[\w+/]{40}")
@@ -61,6 +60,7 @@ def assert_serves(world, secret, *, verify):
     for host in world.hosts:
         assert world.ask(host, "custodes/data/canary", verify=verify)["status"] == 200
         assert world.ask(host, f"apps/{secret}", verify=verify)["value"] == secret
+    assert any(world.run(host, f"grep -ls apps/{secret} {handmade.AUDIT_LOG} || true") for host in world.hosts)
 
 
 def assert_taken_over(world, earlier_snapshots):
