@@ -229,7 +229,8 @@ class World:
         return {one["Key"]: one for one in self.s3.s3().list_objects_v2(Bucket=BUCKET).get("Contents", [])}
 
     def list_snapshots(self):
-        return {key for key in self.list_objects() if key.endswith(".snap") and "/escrow/" not in key}
+        """Return the keys of the backups. Escrow snapshots and saved programs have the same suffix, in subfolders."""
+        return {key for key in self.list_objects() if key.endswith(".snap") and key.count("/") == 1}
 
     def read_objects(self):
         """Return the content of each object but the programs."""
