@@ -1,15 +1,21 @@
 ---
-# Rebuilds a Vault cluster on bare hosts from its store: installs Vault with the saved configuration, certificates and plugins, then recovers it.
+# Rebuilds a cluster of the role vault_server from a configuration snapshot, and recovers it. It starts no backups.
+# If your recovery kit has saved servers, run its recover-vault.yml instead.
 #
 #   ansible-playbook -i inventory custodes.security_dr.rebuild_vault -e @recovery.yml --ask-vault-pass
 #
 # The inventory needs the group `vault` with the old host names, and vault_api_addr for each host. Before it changes a host, the playbook lists the keys
 # that you must bring. It leaves a host with Raft data alone, so you can run it again. --check ends after that list.
-# With a second site, it rebuilds the active site. See docs/guides/backups.md.
+# With a second site, it needs a configuration snapshot of the active site, so take one after a failover.
+#
+# The playbook asks for the private age key of the configuration. If the Raft snapshots have another key, enter both.
+# OpenBao and Vault 2 also need a login from the time of the snapshot: enter a token, or set vault_recovery_auth.
 #
 # The variables are those of recover_vault. A variable of vault_server that you set replaces its saved value.
+# If the addresses are new or a certificate has expired, set vault_server_tls_cert.
 #
 # configuration_snapshot  Name of the configuration snapshot. Default: latest.
+#   After an intrusion, choose an earlier one, because the newest can contain the intruder's configuration and plugins.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

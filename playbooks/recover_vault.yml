@@ -6,7 +6,12 @@
 # The playbook restores the latest snapshot, and asks for the key shares or a token if it needs them. To restore another
 # snapshot, set vault_recovery_snapshot to its name, its time or its path.
 #
-# Before you start, Vault must be running on every node, with an empty data directory. To replace a cluster that holds data, name
+# In a recovery kit, the playbook first installs the saved servers if the hosts are blank. If you answer that they replace
+# production, it also restarts the backups, and updates the kit. See docs/guides/recovery.md.
+#
+#   ansible-playbook -i new-hosts recover-vault.yml
+#
+# Otherwise, Vault must be running on every node, with an empty data directory. To replace a cluster that holds data, name
 # that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
 # controller. If the nodes are in the inventory, the playbook also connects to them. It then locks the nodes, so that
 # no other controller can start a recovery. It also reads the free disk space, checks whether the source cluster still runs, and
