@@ -18,6 +18,7 @@ from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.site_state import site_state
 from ansible_collections.custodes.security_dr.plugins.filter.unit_documentation import unit_documentation
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.kit_record import OUTDATED
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import SECRET_ID, FirstRuns, Job
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
@@ -116,7 +117,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 result.update(failed=True, msg=f"{result.get('msg', '')} {self._hide(str(error))}".strip())
         of_settings = self._agent.warnings if plan.has_agent else ()
         for warning in (*of_settings, *granted.get("notes", ()), *result.pop("notes", ())):
-            Display().warning(warning)
+            # A run with a plan of protect_vault goes on to update the kit.
+            if not (plan.planned_at and OUTDATED in warning):
+                Display().warning(warning)
         return {**result, "changed": bool(result.get("changed") or plan.packages.are_missing)}
 
     def _build_job(self, granted: Mapping[str, Any]) -> Job:

@@ -135,7 +135,8 @@ def _check_certificate(estate: Estate, certificate: Certificate) -> Iterator[Fin
     elif mount:
         yield Finding(
             "certificate_from_cluster",
-            f"{name} comes from {mount} in this cluster, so a new node cannot get one before the recovery. Use "
+            f"{name} comes from {mount} in this cluster, so a new node cannot get one before the recovery. A kit "
+            "that can rebuild the machines gets one afterward, if you keep a token that may sign. Otherwise, use "
             "another CA, or keep a certificate and its key outside the cluster.",
         )
 

@@ -24,6 +24,7 @@ from .catalog import isolate_store
 from .evidence import read_if_present
 
 FORMAT = 1
+OUTDATED = "The recovery kit is outdated"
 ADVICE = "Run protect_vault, and replace the copies of the kit."
 _SECONDS = 60.0
 """The time that one store may add to a backup."""
@@ -107,7 +108,7 @@ def compare(record: KitRecord, version: str | None, nodes: Sequence[str]) -> str
             changes.append(f"it lacks the nodes [{', '.join(added)}]")
         if removed := set(record.nodes) - set(map(_mark, nodes)):
             changes.append(f"the cluster no longer has {len(removed)} of the kit's nodes")
-    return f"The recovery kit is outdated: {'; '.join(changes)}. {ADVICE}" if changes else ""
+    return f"{OUTDATED}: {'; '.join(changes)}. {ADVICE}" if changes else ""
 
 
 def check_kit(stores: Iterable[Store], newest: Manifest) -> tuple[bool | None, list[str]]:

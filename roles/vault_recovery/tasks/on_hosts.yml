@@ -7,7 +7,7 @@
   # An operation returns its problem. Only an invalid variable fails a task, and that host then has no answer.
   any_errors_fatal: true
   vars:
-    ansible_python_interpreter: "{{ hostvars[item.host].ansible_python_interpreter | default('auto') }}"
+    ansible_python_interpreter: "{{ hostvars[item.host].ansible_python_interpreter | default('auto_silent') }}"
   block:
     - name: "On the hosts: {{ vault_recovery_result.request.title | default('skipped', true) }}"
       custodes.security_dr.vault_recovery_request:
