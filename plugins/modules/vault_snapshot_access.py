@@ -130,7 +130,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot_access import Access, grant
 
-_ACCESS_OPTIONS = [field.name for field in fields(Access) if field.name != "holder"]
+_ACCESS_OPTIONS = [field.name for field in fields(Access) if field.name not in ("holder", "is_on_node")]
 
 
 def main() -> None:

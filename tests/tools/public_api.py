@@ -154,7 +154,7 @@ def read_api() -> Api:
     api |= list_plugins()
     api |= {f"alert/{rule['alert']}": _describe(rule["labels"], "severity") for rule in read_rules() if "alert" in rule}
     api |= {f"detection-rule/{name}": {"severity": rule.severity} for name, rule in RULES.items()}
-    for command in COMMANDS:
+    for command in (one for one in COMMANDS if one.name not in ("kit-record", "server-files")):
         command.add_arguments(parser := argparse.ArgumentParser(add_help=False))
         api |= _list_command(f"command/{command.name}", parser)
     return dict(sorted(api.items()))

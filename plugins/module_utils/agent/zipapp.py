@@ -149,7 +149,7 @@ def build_for_pod(interpreter: str) -> bytes:
 
 
 def _shorten_docstrings(code: bytes) -> bytes:
-    """Empty the docstrings, and drop the comments and the return types. Line numbers stay right."""
+    """Empty the docstrings, and drop the comments and the types of functions. Line numbers stay right."""
     lines = code.split(b"\n")
     for token in tokenize.tokenize(io.BytesIO(code).readline):
         if token.type == tokenize.COMMENT:
@@ -161,12 +161,18 @@ def _shorten_docstrings(code: bytes) -> bytes:
             lines[first - 1] = b" " * node.col_offset + b'"""' * (1 + (last == first))
             if last > first:
                 lines[first:last] = [*[b""] * (last - first - 1), b'"""']
-        elif isinstance(node, ast.FunctionDef) and (returns := node.returns) and returns.lineno == returns.end_lineno:
-            line = lines[returns.lineno - 1]
-            lines[returns.lineno - 1] = (
-                line[: returns.col_offset].removesuffix(b" -> ") + line[returns.end_col_offset :]
-            )
+        elif isinstance(node, ast.FunctionDef):
+            _drop_types(node, lines)
     return b"\n".join(lines)
+
+
+def _drop_types(function: ast.FunctionDef, lines: list[bytes]) -> None:
+    types = [(b": ", argument.annotation) for argument in (*function.args.args, *function.args.kwonlyargs)]
+    # From right to left, so that the remaining positions stay valid.
+    for separator, node in reversed([*types, (b" -> ", function.returns)]):
+        if node and node.lineno == node.end_lineno:
+            line = lines[node.lineno - 1]
+            lines[node.lineno - 1] = line[: node.col_offset].removesuffix(separator) + line[node.end_col_offset :]
 
 
 def _walk_statements(node: ast.AST) -> Iterator[ast.AST]:

@@ -77,7 +77,7 @@ Then run this command in this directory. It installs {programs}, and restores th
 
 It asks all its questions before it changes a host. Answer `takeover` if the hosts replace production: they then
 continue the backups, and this kit describes them. A `rehearsal` changes neither the store nor the kit, but needs hosts
-that cannot reach production or its databases. If the old hosts are reinstalled or only empty, omit `-i new-hosts`."""
+that cannot reach production or its databases. If the old servers still run, but are empty, omit `-i new-hosts`."""
 
 _BLANK_ADDRESSES = """\
 A node uses its inventory name if that resolves on this machine and on all hosts, and otherwise its IP address.
@@ -171,6 +171,7 @@ def _list_blank_host_needs(saved: SavedServers) -> Iterator[str]:
         f"each other and the store, and this machine must reach their port {port}. Set `ansible_user` in `new-hosts` "
         "if they have another login."
     )
+    yield "A Python package index for this machine, which downloads the libraries of the backup agent."
     programs = [server["program"] for server in servers]
     for path in saved.list_unstored():
         how = "Add `-e vault_binary=FILE`" if path in programs else "Copy it to the hosts"
@@ -232,4 +233,5 @@ def _describe_audit_logs(content: Content) -> str:
     arguments = (f"src={shlex.quote(path)} dest=audit-logs/" for path in paths)
     groups = "vault:vault_site_b" if content.request.site_b else "vault"
     commands = "\n".join(f"    ansible {groups} -b -m fetch -a {shlex.quote(one)}" for one in arguments)
-    return f"{text}\nIf their disks still exist, copy the logs, and any rotated ones:\n\n{commands}"
+    hint = "After a takeover, add `-i` with the old hosts."
+    return f"{text}\nIf their disks still exist, copy the logs, and any rotated ones. {hint}\n\n{commands}"

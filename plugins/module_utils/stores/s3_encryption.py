@@ -82,6 +82,8 @@ def try_upload(bucket: Bucket, store: Options) -> bool:
 
 def is_refusal(error: S3Error) -> bool:
     """Return whether the error may be about the encryption. The services have no common code for that."""
+    if error.code in ("ExpiredToken", "InvalidToken"):
+        return False
     return error.status in (400, 500, 501) or error.code == "AccessDenied"
 
 

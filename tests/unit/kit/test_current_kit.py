@@ -10,6 +10,7 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.action.vault_protection import SiteReader
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import VARIABLES
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import describe_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.takeover import Gap
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import current_kit
@@ -64,7 +65,7 @@ def test_the_environment_wins_only_over_the_kits_own_ca(kit, variables, monkeypa
         ({"variables": {"vault_recovery_store": {**STORE, "secret_key": "rotated"}}}, True),
         ({"variables": {**REQUEST.variables, "vault_recovery_ca_cert": CERTIFICATE}}, True),
         ({"hosts": {"vault-1": {"vault_api_addr": "https://new:8200"}}}, True),
-        ({"files": {"servers.json": "{}"}}, True),
+        ({"servers": SavedServers()}, True),
     ],
 )
 def test_copies_are_outdated_only_by_what_a_recovery_needs(kit, changes, is_outdated):

@@ -36,7 +36,8 @@ def prepare(context: Context) -> None:
     progress, restore = context.journal.get(RebuildRun), context.journal.get(RestoreRun)
     urls = dict.fromkeys([*restore.origin_urls, *list_old_urls(progress.servers)])
     restore.origin_urls = [url for url in urls if url not in context.nodes]
-    _check_origin(context, is_isolated=context.settings.origin_isolated)
+    if not context.settings.origin_isolated and (problem := _describe_living_source(context)):
+        raise RecoveryError(problem)
 
     progress.installs = _needs_installation(context)
     if progress.installs:
@@ -56,15 +57,14 @@ def _needs_installation(context: Context) -> bool:
     return not any(response["cluster_id"] for response in query_nodes(context.nodes, None, PROBE_SECONDS))
 
 
-def _check_origin(context: Context, *, is_isolated: bool) -> None:
+def _describe_living_source(context: Context) -> str:
     urls = context.journal.get(RestoreRun).origin_urls
     responses = []
     for host, report in context.journal.get(RebuildRun).reports.items():
         responses += [{**one, "from": host} for one in report["origin_responses"] if one["url"] in urls]
     cluster_id = Source.of(context.state["chosen"]).manifest.get("cluster_id")
-    result, explanation = check_origin(responses, urls, cluster_id, is_isolated)
-    if result == FAILED:
-        raise RecoveryError(explanation)
+    result, explanation = check_origin(responses, urls, cluster_id, isolated=False)
+    return explanation if result == FAILED else ""
 
 
 def _list_missing(progress: RebuildRun, host: str) -> list[Entry]:
@@ -165,8 +165,8 @@ def _iter_plan(context: Context) -> Iterator[str]:
     if uncertified := ", ".join(progress.list_uncertified()):
         yield f"  - Create private keys on {uncertified}, and start behind a temporary CA."
     yield f"  - Restore {chosen.get('name') or chosen['path']}, taken {chosen.get('taken_at') or 'at an unknown time'}."
-    if uncertified and progress.own_pki:
-        yield f"  - With your token, let the restored mount {progress.own_pki['mount']} sign their certificates."
+    if uncertified and progress.own_pki and context.takes_over is not False:
+        yield f"  - In a takeover, offer to let the mount {progress.own_pki['mount']} sign their certificates."
     for need in questions.list_open_needs(progress):
         yield f"  - You must enter {need['description']}."
     if context.takes_over is None:
@@ -180,9 +180,12 @@ def note_purpose(context: Context) -> None:
     if context.takes_over is None and context.run.check_mode:
         return
     context.run.is_takeover = questions.is_takeover(context)
+    if context.takes_over and _describe_living_source(context):
+        raise RecoveryError(
+            "Cannot take over: the new hosts reach the source cluster, which still runs. Two clusters must not write "
+            "to one store. Stop the source cluster, or choose a rehearsal."
+        )
     if context.takes_over:
-        # Two living clusters must not write to one store, however well they are isolated.
-        _check_origin(context, is_isolated=False)
         context.say([f"This run is a TAKEOVER: {_TAKEOVER}"])
     else:
         context.say([f"This run is a REHEARSAL: {_REHEARSAL}"])
