@@ -1,0 +1,210 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test a recovery onto simulated blank hosts, up to its first change. tests/rebuild has the rest, on real hosts."""
+
+import sys
+from dataclasses import replace
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.large_files import identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.takeover import choose_keys
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Context, Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import (
+    plan_steps,
+    survey,
+    takeover_steps,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import RebuildRun
+from lab.pki import Authority
+
+IP, OLD_URL = "198.51.100.1", "http://192.0.2.1:8200"
+CONFIG = """
+storage "raft" { path = "/data" }
+listener "tcp" { address = "192.0.2.1:8200" tls_disable = true }
+seal "awskms" { secret_key = "@withheld:key@" }
+"""
+SERVER = {
+    "product": "Vault",
+    "version": "2.0.1",
+    "service": "vault",
+    "program": "/vault",
+    "port": 8200,
+    "tls": [],
+    "names": ["192.0.2.1"],
+    "data_path": "/data",
+    "account": {"name": "vault"},
+    "seal_variables": [],
+    "needs": [{"name": "key", "description": "the key", "is_file": False, "is_for_seal": True}],
+    "entries": [
+        {"kind": "large", "path": "/vault", "sha256": "saved", "size": 1, "machine": "x86_64"},
+        {"kind": "config", "path": "/vault.hcl", "content": CONFIG},
+    ],
+}
+LIVING = [{"url": OLD_URL, "cluster_id": "prod"}]
+
+
+def answer(host="a", **changes):
+    facts = {"state": "blank", "evidence": "", "problems": [], "machine": "x86_64", "addresses": [IP], "ip": IP}
+    facts |= {"resolved": {"a": [], "b": []}, "free_bytes": 2**40, "secret_files": [], "large_files": ["saved"]}
+    report = {"survey": facts, "origin_responses": [], "given_secrets": ["key"], "chain": "", "root": "", "ca": ""}
+    for name, value in changes.items():
+        (report if name in report else facts)[name] = value
+    return {"item": {"host": host}, "report": report}
+
+
+@pytest.fixture
+def network(monkeypatch):
+    """Simulate the controller's name resolution, and the answers of the new nodes."""
+    simulated = SimpleNamespace(resolved=[], cluster_id=None)
+    monkeypatch.setattr(survey, "resolve_name", lambda _name: simulated.resolved)
+    monkeypatch.setattr(plan_steps, "query_nodes", lambda *_arguments: [vars(simulated)])
+    monkeypatch.setattr(Context, "observe", lambda _self: {})
+    return simulated
+
+
+@pytest.fixture
+def start(tmp_path, network):
+    def start(*answers, url="", version="2.0.1", **options):
+        hosts = [Host(one["item"]["host"], url) for one in answers]
+        store = {"type": "filesystem", "path": str(tmp_path)}
+        settings = Settings(str(tmp_path / "recovery"), "latest", hosts=hosts, store=store, **options)
+        progress = RebuildRun({"old": SERVER})
+        settings = survey.accept_hosts(settings, progress, answers, {"a": {}, "b": {}})
+        context = opening.start(settings, Terminal(print, print))
+        context.journal.put(progress)
+        context.run.done.append("choose")
+        manifest = {"cluster_id": "prod", "vault_version": version}
+        chosen = {"name": "one.snap", "path": "/one.snap", "manifest": manifest, "passport": {"seal_type": "awskms"}}
+        context.save({"chosen": chosen})
+        return context
+
+    return start
+
+
+def advance(context, **replies):
+    """Answer the questions. Return the first step that needs a host, or the error."""
+    context.settings = replace(context.settings, has_takeover_keys=True, typed={})
+    while request := (result := procedures.advance(context, 2)).get("request"):
+        if request["operations"]:
+            return request["step"]
+        for question in request["input"].get("questions", ()):
+            context.settings.typed[question["name"]] = replies.get(question["name"])
+    return result["msg"]
+
+
+@pytest.mark.parametrize(
+    ("url", "on_controller", "on_host", "address"),
+    [
+        ("", [IP], [IP], "a"),
+        ("", [], [IP], IP),
+        ("", [IP], [], IP),
+        ("", [IP], ["127.0.1.1"], IP),
+        ("", [IP, "192.0.2.1"], [IP], IP),
+        (OLD_URL, [], [], IP),
+    ],
+)
+def test_a_node_gets_only_an_address_that_leads_everyone_to_it(start, network, url, on_controller, on_host, address):
+    network.resolved = on_controller
+    assert start(answer(resolved={"a": on_host}), url=url).nodes == [f"http://{address}:8200"]
+
+
+def test_the_operators_certificate_chooses_the_address(start, network, tmp_path):
+    network.resolved, authority = [IP], Authority(tmp_path / "ca")
+    for_ip, for_other = (authority.issue("x", [name])[0].read_text() for name in (IP, "other"))
+    assert start(answer(resolved={"a": [IP]}, chain=for_ip)).nodes == [f"http://{IP}:8200"]
+    with pytest.raises(RecoveryError, match="vault_server_tls_cert"):
+        start(answer(chain=for_other))
+
+
+@pytest.mark.parametrize("state", ["running", "has_data", "stopped"])
+def test_a_host_with_a_server_is_never_built(start, state):
+    occupied = answer("b", state=state, evidence="EVIDENCE", ip="198.51.100.2")
+    assert not survey.finds_blank_host([occupied])
+    with pytest.raises(RecoveryError, match="on b, EVIDENCE"):
+        start(answer(), occupied)
+
+
+@pytest.mark.parametrize(
+    ("variable", "typed", "expected"),
+    [(None, None, False), (None, "rehearsal", False), (None, "takeover", True), (True, None, True)],
+)
+def test_only_the_operator_makes_a_run_a_takeover(start, variable, typed, expected):
+    context = start(answer(), takeover=variable)
+    assert advance(context, takeover=typed) == "install_servers"
+    assert context.takes_over is expected
+
+
+@pytest.mark.parametrize(
+    ("host", "options", "advice"),
+    [
+        ({"machine": "aarch64"}, {}, "vault_binary"),
+        ({"large_files": []}, {}, "vault_binary"),
+        ({}, {"version": "2.1.0"}, "vault_binary"),
+        ({"given_secrets": []}, {}, "vault_recovery_server_secrets"),
+        ({}, {"seal_lost": True}, "vault_escrow_stores"),
+        ({"origin_responses": LIVING}, {}, "vault_recovery_origin_isolated"),
+        ({"origin_responses": LIVING}, {"origin_isolated": True, "takeover": True}, "Stop the source cluster"),
+    ],
+)
+def test_a_run_stops_before_its_first_change(start, host, options, advice):
+    message = advance(start(answer(**host), **options))
+    assert advice in message
+    assert "changed no node" in message
+
+
+def test_the_answers_replace_the_program_and_stay_out_of_the_journal(start):
+    with Path(sys.executable).open("rb") as file:
+        program = identify(file)
+    context = start(answer(machine=program["machine"], large_files=[], given_secrets=[]))
+    assert advance(context, binary=sys.executable, **{"secret key": "hush"}) == "install_servers"
+    assert list(context.run.request["operations"][0]["options"]["files"]) == [program["sha256"]]
+    assert "hush" not in (context.directory / "journal.json").read_text()
+
+
+@pytest.mark.parametrize(
+    ("state", "restore", "cluster_id", "step"),
+    [
+        ("building", None, None, "install_servers"),
+        ("building", "done", None, "inspect"),
+        ("building", None, "made by hand", "inspect"),
+        ("blank", "done", None, "install_servers"),
+    ],
+)
+def test_a_resumed_run_installs_only_until_a_node_has_data(start, network, state, restore, cluster_id, step):
+    network.cluster_id, context = cluster_id, start(answer(state=state))
+    context.state["restore"] = restore
+    assert advance(context) == step
+
+
+def test_a_run_that_was_killed_in_the_takeover_resumes_with_its_snapshot(start):
+    killed = start(answer())
+    takeover_steps.describe_takeover(killed)
+    killed.save()
+    assert start(answer(state="building")).settings.snapshot == "one.snap"
+
+
+OLD, NEW, TYPED = ({"access_key": name, "secret_key": name} for name in ("old", "new", "typed"))
+
+
+@pytest.mark.parametrize(
+    ("only_reads", "used", "expected"),
+    [
+        (False, OLD, {}),
+        (False, NEW, {"store_credentials": NEW}),
+        (False, {**NEW, "session_token": "t"}, {"store_credentials": TYPED}),
+        (False, {}, {"store_credentials": TYPED}),
+        (True, OLD, {"store_credentials": TYPED}),
+        (True, NEW, {"store_credentials": TYPED, "kit_store_credentials": NEW}),
+    ],
+)
+def test_the_agents_of_a_takeover_get_a_lasting_key_that_writes(only_reads, used, expected):
+    bucket = {"type": "s3", "bucket": "backups"}
+    kit = {"vault_recovery_store": bucket | OLD, "vault_kit_store_credentials": OLD if only_reads else {}}
+    assert choose_keys(kit, {"vault_recovery_store": bucket | used}, lambda _question: "typed") == expected
