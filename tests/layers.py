@@ -182,8 +182,9 @@ LANES: list[list[str]] = [
 ALL_LANES: list[list[str]] = [
     ["integration-extra"],
     ["molecule-alerts", "molecule", "drills", "other-servers", "newest-ansible", "integration", "logs"],
-    ["sites", "sites-vault", "rebuild", "rebuild-vault"],
-    ["molecule-vault", "integration-extra-vault", "integration-vault", "failover", "unit-all"],
+    ["sites", "rebuild", "unit-all"],
+    ["sites-vault", "rebuild-vault", "failover"],
+    ["molecule-vault", "integration-extra-vault", "integration-vault"],
     ["lint", "sanity", "docs"],
 ]
 LOW_PRIORITY = {"lint", "sanity", "docs"}

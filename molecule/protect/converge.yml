@@ -5,12 +5,12 @@
   vars:
     protect: ansible-playbook -i inventory custodes.security_dr.protect_vault -e vault_store={{ lab_estate.store | quote }}
   tasks:
-    - name: Let Ansible poll less often and use pipelining in the short form
+    # tests/rebuild runs without pipelining.
+    - name: Let Ansible poll less often and use pipelining
       ansible.builtin.copy:
         content: "[defaults]\ninternal_poll_interval = 0.01\n[connection]\npipelining = true\n"
         dest: "{{ lab_home }}/.ansible.cfg"
         mode: "0600"
-      when: not lab_extra
 
     - name: Assess the unprotected cluster
       lab_type:

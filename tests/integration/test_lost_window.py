@@ -12,6 +12,7 @@ import random
 import threading
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -42,7 +43,8 @@ class Incident(NamedTuple):
 
     @property
     def client(self) -> VaultClient:
-        return VaultClient(self.afternoon.connection, self.afternoon.origin.root_token)
+        # The review opens many connections simultaneously, and a busy machine is slow to accept them.
+        return VaultClient(replace(self.afternoon.connection, connect_timeout=60), self.afternoon.origin.root_token)
 
     @property
     def withdrawn(self) -> set[str]:
