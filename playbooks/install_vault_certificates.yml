@@ -14,20 +14,25 @@
 #
 # The kit sets the other variables, which are those of recover_vault.
 
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      custodes.security_dr._check_selection:
+        any_host_in: [vault, localhost]
+        all_hosts_in: [vault]
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
+      tags: always
+
 - name: Install the certificates
   hosts: vault:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
   tasks:
-    - name: Check the selected hosts and tags
-      custodes.security_dr._check_selection:
-        any_host_in: [vault]
-        all_hosts_in: [vault, localhost]
-      delegate_to: localhost
-      run_once: true # noqa: run-once[task]
-      tags: always
-
     - name: Prompt for a token that may sign
       custodes.security_dr.secret_prompt:
         prompt: Enter a token with which the cluster's PKI signs, or nothing to use VAULT_TOKEN or ~/.vault-token

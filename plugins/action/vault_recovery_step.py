@@ -125,6 +125,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         terminal, hostvars = Terminal(Display().display, Display().warning), variables.get("hostvars", {})
         rebuild = RebuildRun()
         if previous is None:
+            _check_kit_is_loaded(settings, variables)
             saved = _read_saved_servers(variables)
             if saved.servers and survey.may_be_blank(settings):
                 return {"is_surveying": True, "request": survey.request_survey(settings, saved.servers, hostvars)}
@@ -173,6 +174,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         # On macOS, a forked process crashes if it reads the system's proxy settings.
         if sys.platform == "darwin" and not getproxies_environment():
             os.environ["no_proxy"] = "*"
+
+
+def _check_kit_is_loaded(settings: Settings, variables: Mapping[str, Any]) -> None:
+    lacks_variables = not (settings.snapshot or settings.quorum or "vault_kit_url" in variables)
+    if lacks_variables and (kit := find_kit()):
+        raise RecoveryError(
+            f"Cannot start the recovery: Ansible reads the kit's variables only for an inventory file in {kit}. "
+            "Nothing was changed. Copy your inventory there, and name that copy with -i."
+        )
 
 
 def _read_saved_servers(variables: Mapping[str, Any]) -> SavedServers:

@@ -233,13 +233,22 @@ class Content:
             PUBLIC_VARIABLES: _format_file("# The secrets are in kit.yml.\n", kit_secrets.split(self.variables)[0]),
             DEFAULTS: _format_file(comment, self._list_defaults()),
             INVENTORY: "\n".join([*inventory, ""]),
-            "ansible.cfg": ANSIBLE_CFG,
+            "ansible.cfg": ANSIBLE_CFG + self._format_common_login(),
             **{
                 entry.file: f"---\n- name: {entry.purpose}\n"
                 f"  ansible.builtin.import_playbook: custodes.security_dr.{entry.playbook}\n"
                 for entry in self.entry_points
             },
         }
+
+    def _format_common_login(self) -> str:
+        """Return the SSH login of all hosts as lines of ansible.cfg, so that a plain list of new hosts gets it."""
+        lines = []
+        for option, variable in (("remote_user", "ansible_user"), ("private_key_file", KEY_FILE)):
+            values = {str(host.get(variable, "")) for host in self.hosts.values()}
+            if len(values) == 1 and re.fullmatch(r"[\w@~./ -]+", value := values.pop()):
+                lines.append(f"{option} = {value}\n")
+        return "".join(lines)
 
     def _list_defaults(self) -> dict[str, Any]:
         """Return the variables that let the other playbooks use the connection and the login of the recovery."""

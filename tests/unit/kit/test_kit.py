@@ -143,6 +143,15 @@ def test_a_run_is_inside_the_kit_of_its_directory_or_of_its_inventory(write, pat
     assert find_kit([str(tmp_path / "hosts")]) == path
 
 
+def test_new_hosts_get_the_login_that_all_old_hosts_had(write, path):
+    write(
+        hosts={name: {**host, "ansible_user": "ops", "ansible_private_key_file": name} for name, host in HOSTS.items()}
+    )
+    config = (path / "ansible.cfg").read_text()
+    assert "\nremote_user = ops\n" in config
+    assert "private_key_file" not in config
+
+
 def test_the_saved_servers_stay_until_a_request_replaces_them(write, path):
     write(servers=SavedServers(unsaved={"a": "It runs in a container."}))
     assert not write()["changed"]
