@@ -98,7 +98,9 @@ def test_playbook_finds_the_store_in_the_kit(world, tmp_path, is_inside):
         "vault_protect_spare_auth": access.issue_login(admin, SNAPSHOT),
     }
     request = Request(health["cluster_id"], "prod", variables, {"a": {"vault_api_addr": cluster.addresses[0]}})
-    cipher = SimpleNamespace(encrypt=lambda text: VaultLib().encrypt(text, VaultSecret(b"password")).decode())
+    cipher = SimpleNamespace(
+        password="password", encrypt=lambda text: VaultLib().encrypt(text, VaultSecret(b"password")).decode()
+    )
     write_kit(kit, request, cipher, tmp_path / "no collection", check_mode=False)
     (tmp_path / "password").write_text("password")
     playbook = Playbook({"vault_assess_directory": str(tmp_path)}, tmp_path / "run", name="playbooks/assess_vault.yml")
