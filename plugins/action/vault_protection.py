@@ -31,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.questions import ask_for_token
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import SETTINGS, Site
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan
@@ -85,11 +86,12 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _prepare(self, options: Mapping[str, Any]) -> dict[str, Any]:
         """Return the plan, or ``problem``. A failed task would hide its message."""
-        preparation, given = None, {}
+        preparation, given, token = None, {}, None
         reader = SiteReader(self._templar, self._variables)
         try:
             given = reader.read_settings(options["nodes"])
-            site = reader.read_site(options, given, check_mode=self._task.check_mode)
+            site = ask_for_token(reader.read_site(options, given, check_mode=self._task.check_mode))
+            token = site.admin.get("token")
             with auth.session(Connection.from_options(site.admin), site.admin) as client:
                 preparation = Preparation(site, client)
                 work = preparation.run()
@@ -98,7 +100,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**asdict(work), "problem": ""}
         except (CustodesError, AnsibleError, ValueError) as error:
             done = preparation.done if preparation else []
-            message = _hide(str(error), given, preparation.interview.secrets if preparation else [])
+            message = _hide(str(error), given, [token, preparation.interview.secrets if preparation else []])
             state = f"These steps are done: {'; '.join(done)}." if done else "Nothing was changed."
             return {"changed": bool(done), "problem": f"{message.replace(' Nothing was changed.', '')} {state}"}
 

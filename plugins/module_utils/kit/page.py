@@ -71,7 +71,7 @@ If the machines are lost, list blank hosts in a file `new-hosts` in this directo
     new-2.example.com
     new-3.example.com
 
-Then run this command in this directory. It installs {programs}, and restores the newest snapshot.
+With the Python packages below, run this command here. It installs {programs}, and restores the newest snapshot.
 
     ansible-playbook -i new-hosts recover-vault.yml
 
@@ -179,7 +179,7 @@ def _list_blank_host_needs(saved: SavedServers) -> Iterator[str]:
     needs = {need["name"]: need for server in servers for need in server["needs"]}
     for name, need in needs.items():
         condition = ", unless the seal key is lost" if need["is_for_seal"] else ""
-        yield f"`{name}`, {need['description']}{condition}."
+        yield f"The value of {need['description']}{condition}. The recovery asks for it as `{name}`."
     if saved.own_pki:
         paths = " or ".join(list_sign_paths(saved.own_pki))
         yield f"For the nodes' certificates, a token that may update {paths}, and is older than the snapshot."

@@ -5,16 +5,28 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from ..base.errors import CustodesError, ProtectionError
 from ..notify import heartbeat
+from ..vault.auth import find_token
 from ..vault.key_shares import parse_key_shares
 from .site import Site
 from .storage import Options
 
 KEY_SHARES = "vault_protect_key_shares"
+
+
+def ask_for_token(site: Site) -> Site:
+    """In a kit, add a typed token to the login if there is none. Raises VaultConfigError."""
+    uses_token = site.admin.get("auth_method", "token") == "token"
+    if not (site.is_in_kit and uses_token) or find_token(site.admin, os.environ):
+        return site
+    token = (site.ask("Token of an administrator of Vault", True) or "").strip()
+    return replace(site, admin={**site.admin, "token": token}) if token else site
 
 
 class Interview:

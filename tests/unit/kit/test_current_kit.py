@@ -11,7 +11,9 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_protection im
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.questions import ask_for_token
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import describe_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.takeover import Gap
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import current_kit
 from unit.kit.test_kit import CERTIFICATE, HOSTS, REQUEST, STORE, Cipher, path, plant, source, write  # noqa: F401
@@ -73,3 +75,12 @@ def test_copies_are_outdated_only_by_what_a_recovery_needs(kit, changes, is_outd
     plant(current_kit.ROOT, {"plugins/modules/newer.py": ""})
     assert kit.write("password", {**asdict(REQUEST), **changes})["changed"]
     assert bool(kit.advise_on_copies("password", kit.fingerprint)) == is_outdated
+
+
+@pytest.mark.parametrize(
+    ("admin", "token"), [({}, "typed"), ({"token": "own"}, "own"), ({"auth_method": "cert"}, None)]
+)
+def test_protect_asks_for_a_token_only_if_it_has_no_login(admin, token, tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    site = Site({}, admin, lambda *_question: "typed", print, None, None, is_in_kit=True)
+    assert ask_for_token(site).admin.get("token") == token

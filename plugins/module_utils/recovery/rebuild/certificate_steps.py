@@ -115,7 +115,8 @@ def note_replacement(context: Context) -> None:
         _require_action(context, problems)
         return
     issue(context, {})
-    context.record("Install certificates of the cluster's own PKI")
+    # Clients can read only from now on, so this ends the recovery time.
+    context.record("Install certificates of the cluster's own PKI", {"secrets": context.state["secrets"]})
 
 
 def _require_action(context: Context, problem: str) -> None:

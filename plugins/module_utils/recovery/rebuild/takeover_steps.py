@@ -27,6 +27,8 @@ def note_takeover(context: Context) -> None:
     sentences = [f"The store has the new snapshot {result['snapshot']}."] if result["snapshot"] else []
     if result["problem"]:
         sentences += [result["problem"], f"To finish the takeover, run {PROTECT}."]
+    elif "rebuild" in context.state:
+        sentences.append("The logins of the lost hosts stay valid until you run protect-vault.yml.")
     detail = context.hide(" ".join([*sentences, *result["notes"]]))
     backups = Backups(running=bool(result["snapshot"]), detail=detail)
     context.record(
