@@ -12,8 +12,9 @@
 set -euo pipefail
 cd
 
-read -ra names <<<"$NAMES"
-read -ra addresses <<<"$ADDRESSES"
+read -ra names <<<"${NAMES:?}"
+read -ra addresses <<<"${ADDRESSES:?}"
+read -ra shares <<<"${SHARES:?}"
 program=/opt/secrets/bin/vault
 first=https://${addresses[0]}:8200
 export VAULT_ADDR=$first VAULT_CACERT=$HOME/trusted.pem VAULT_TOKEN=$TOKEN VAULT_MAX_RETRIES=0
@@ -83,7 +84,7 @@ join_node() {
   if [ "$VAULT_ADDR" != "$first" ]; then
     remote "$1" 'systemctl start secrets'
     wait_until has_status '"initialized":true'
-    unseal $SHARES
+    unseal "${shares[@]}"
   fi
   wait_until api custodes/data/canary
   remote "$1" 'systemctl enable --now backup.timer; systemctl start backup.service'
@@ -111,7 +112,7 @@ wait_until has_status '"sealed":true'
 # The other nodes can join only after a restart of the restored node.
 remote "${names[0]}" 'systemctl restart secrets'
 wait_until has_status '"sealed":true'
-unseal $SHARES
+unseal "${shares[@]}"
 wait_until api sys/health
 
 on_nodes sign_certificate

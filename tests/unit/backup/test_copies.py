@@ -55,7 +55,8 @@ class Prefix(World):
     def choose(self, name="latest", **options):
         dest = self.directory / "download"
         fetch_from = partial(fetch, name=name, dest=dest, candidates=3, now=self.now, check=True, **options)
-        return choose_in_stores([self.shared], 3, fetch_from).copy.entry.name
+        self.chosen = choose_in_stores([self.shared], 3, fetch_from)
+        return self.chosen.copy.entry.name
 
     def names(self):
         return {entry.name for entry in self.shared.list_snapshots()}
@@ -222,3 +223,10 @@ def test_a_second_recovery_from_the_first_cluster_also_replaces_its_successor(pr
     recover()
     for index in (110, 120):
         assert prefix.back_up(third, index) == prefix.choose()
+
+
+def test_the_new_nodes_of_a_takeover_are_not_suspected_to_be_a_copy(prefix, recover):
+    prefix.back_up(PROD, 100)
+    recover()
+    assert prefix.back_up((PROD[0], "new"), 110) == prefix.choose()
+    assert not prefix.chosen.warnings
