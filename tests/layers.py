@@ -182,9 +182,9 @@ LANES: list[list[str]] = [
 ALL_LANES: list[list[str]] = [
     ["integration-extra"],
     ["molecule-alerts", "molecule", "drills", "other-servers", "newest-ansible", "integration", "logs"],
-    ["sites", "rebuild", "integration-extra-vault", "integration-vault"],
+    ["sites", "rebuild"],
     ["sites-vault", "rebuild-vault", "failover", "unit-all"],
-    ["molecule-vault"],
+    ["molecule-vault", "integration-extra-vault", "integration-vault"],
     ["lint", "sanity", "docs"],
 ]
 LOW_PRIORITY = {"lint", "sanity", "docs"}
