@@ -13,7 +13,8 @@ from lab.recovery import Recovery
 
 @pytest.mark.extra
 def test_recovery_ends_under_a_quota_of_two_requests_in_five_seconds(lab, tmp_path, request):
-    origin = make_origin(lab, "quota", nodes=3, database=False)
+    # A join takes two requests. Two followers with one address could take the first one from each other for ever.
+    origin = make_origin(lab, "quota", nodes=2, database=False)
     request.addfinalizer(origin.cluster.stop)
     client = origin.cluster.client()
     client.sys.create_or_update_policy("recovery-verify", documented_recovery_policy())
