@@ -63,12 +63,12 @@ def read_config(path: str, environ: Mapping[str, str], problems: Optional[list[s
     directory = environ.get("CREDENTIALS_DIRECTORY") or os.path.join(os.path.dirname(path), "credentials")
     resolved: dict[str, Any] = _resolve_credentials(config, directory, problems)
     for name in ("destinations", "stores"):
-        _use_agent_proxies(resolved.get(name))
+        use_agent_proxies(resolved.get(name))
     return resolved
 
 
-def _use_agent_proxies(stores: Any) -> None:
-    """The file also keeps the controller's proxies, because the next run of protect_vault reads the stores from it."""
+def use_agent_proxies(stores: Any) -> None:
+    """Set the proxies of each store to those of an agent. The file keeps both, for the next run of protect_vault."""
     for store in stores if isinstance(stores, list) else [stores]:
         if isinstance(store, dict) and store.get("agent_proxies") is not None:
             store["proxies"] = store["agent_proxies"]

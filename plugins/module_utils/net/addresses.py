@@ -63,3 +63,9 @@ def resolve_name(name: str) -> list[str]:
     with suppress(OSError, UnicodeError):
         return sorted({str(one[4][0]).partition("%")[0] for one in socket.getaddrinfo(name, None)})
     return []
+
+
+def get_aws_domain(region: str) -> str:
+    """Return the domain of the AWS services in a region."""
+    domains = {"cn": "amazonaws.com.cn", "eusc": "amazonaws.eu"}
+    return domains.get(region.partition("-")[0], "amazonaws.com")

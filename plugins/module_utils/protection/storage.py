@@ -11,6 +11,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
+from ..agent.config import use_agent_proxies
 from ..base.errors import ProtectionError
 from ..stores.credentials import CREDENTIALS, has_credentials
 from ..stores.options import BACKUP_OPTIONS
@@ -82,9 +83,9 @@ def for_recovery(store: Mapping[str, Any]) -> Options:
 
 def choose_heartbeat_proxy(url: str, stores: Sequence[Options], *, is_agent: bool) -> Options:
     """Return the option with which a heartbeat URL from the prompt uses the proxy of the first store, or {}."""
-    proxies = stores[0].get("proxies")
-    if is_agent and stores[0].get("agent_proxies") is not None:
-        proxies = stores[0]["agent_proxies"]
-    proxy = (proxies or {}).get("https", "")
+    store = dict(stores[0])
+    if is_agent:
+        use_agent_proxies(store)
+    proxy = (store.get("proxies") or {}).get("https", "")
     is_supported = url.startswith("https://") and proxy.startswith("http://") and "@" not in proxy
     return {"proxy": proxy} if is_supported else {}

@@ -17,6 +17,7 @@ from ..base.files import explain, read_secret
 from ..base.input_files import open_input
 from ..base.redaction import Redactor
 from ..base.secret_values import clean_secret, clean_secrets
+from ..net.addresses import get_aws_domain
 from ..net.proxies import ignore_system_proxies
 from .client import VaultClient, check_token, encode_path
 from .connection import Connection
@@ -26,8 +27,6 @@ from .shell_token import ask_token_helper, locate_token_file
 
 KUBERNETES_JWT = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 """Path at which Kubernetes mounts the service account token of a pod."""
-
-_AWS_DOMAINS = {"cn": "amazonaws.com.cn", "eusc": "amazonaws.eu"}
 
 Options = Mapping[str, Any]
 
@@ -88,7 +87,7 @@ def _login_aws_iam(client: VaultClient, options: Options) -> None:
 
     # hvac's own login signs for the region, but always names the global endpoint, which accepts only us-east-1.
     region = options.get("region") or "us-east-1"
-    domain = _AWS_DOMAINS.get(region.partition("-")[0], "amazonaws.com")
+    domain = get_aws_domain(region)
     host = "sts.amazonaws.com" if region == "us-east-1" else f"sts.{region}.{domain}"
     request = aws_utils.generate_sigv4_auth_request(options.get("aws_iam_server_id"))
     request.headers["Host"] = host

@@ -15,11 +15,10 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import urlsplit
 
+from ..net.addresses import get_aws_domain
 from ..net.proxies import find_variable, is_direct
 
 METADATA_SERVICE = "169.254.169.254:80"
-AWS_DOMAINS = {"cn": "amazonaws.com.cn", "eusc": "amazonaws.eu"}
-"""The domains other than amazonaws.com, by the first part of a region."""
 SDK_VARIABLES = ("AWS_", "AZURE_", "GOOGLE_", "VAULT_LICENSE", "VAULT_TRANSIT_SEAL_", "SSL_CERT_")
 """Prefixes of the variables that an isolated node inherits."""
 PUBLIC_OPTIONS = (
@@ -179,7 +178,7 @@ class Seal:
         options = self.options
         if self.type == "awskms":
             region = str(options.get("region") or "us-east-1")
-            domain = AWS_DOMAINS.get(region.partition("-")[0], "amazonaws.com")
+            domain = get_aws_domain(region)
             # Only some versions of the SDK honor the variable, and STS in GovCloud has no separate name for FIPS.
             uses_fips = self.environment.get("AWS_USE_FIPS_ENDPOINT", "").lower() == "true"
             suffixes = ("", "-fips") if uses_fips else ("",)
