@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run jobs through the real ansible-runner, with ansible-core 2.16. The lab simulates AWX's container and cleanup."""
+"""Run jobs through the real ansible-runner, with ansible-core 2.16. The lab simulates the rest of AWX."""
 
 import pytest
 from lab.restricted import HOME, LASTING, start_restricted_world
@@ -44,9 +44,10 @@ def test_the_protection_skips_the_optional_questions(world, protected):
 
 def test_a_later_job_names_the_missing_answer_and_recovers_with_it(world, protected):
     world.wipe()
-    refused = world.run_job("recover-vault.yml", **LASTING)
+    refused = world.run_job("recover-vault.yml")
     assert refused.rc != 0
     assert "key_shares" in refused.output
+    assert "may be lost with this job" in " ".join(refused.output.split())
 
     check(world.run_job("recover-vault.yml", vault_key_shares=world.shares, **LASTING))
 

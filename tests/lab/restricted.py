@@ -14,6 +14,7 @@ import os
 import shlex
 import shutil
 
+import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import COLLECTION
 
 from . import handmade
@@ -72,7 +73,9 @@ echo 'idle_timeout: 300' > /runner/env/settings
 echo "'Vault password:': $(cat /home/password)" > /runner/env/passwords
 if [ -e vault-kit/{playbook} ]; then
     cp -a vault-kit/. /runner/project
-    inventory=/runner/project/inventory.yml
+    inventory=/runner/inventory/hosts
+    install -D /home/inventory-script "$inventory"
+    echo '--user root --ask-vault-pass' > /runner/env/cmdline
 else
     cp ansible.cfg /runner/project
     inventory=$HOME/inventory
@@ -127,7 +130,15 @@ class RestrictedWorld(World):
 
     def run_job(self, playbook, **variables):
         """Run a playbook through ansible-runner. For a file of the kit, the job's project is a copy of the kit."""
+        if (self.kit / playbook).exists():
+            self._write_inventory_script()
         return self.shell(_JOB.format(playbook=playbook), **variables)
+
+    def _write_inventory_script(self):
+        """Simulate the script that AWX generates after a user has entered the hosts of the kit."""
+        hosts = yaml.safe_load((self.kit / "inventory.yml").read_text())["vault"]["hosts"]
+        inventory = json.dumps({"vault": {"hosts": list(hosts)}, "_meta": {"hostvars": hosts}})
+        (self.volume / "inventory-script").write_text(f"#!/usr/bin/env python3\nprint({inventory!r})\n")
 
     def read_events(self):
         """Return the events of the last job, which AWX would store. They have the whole result of each task."""

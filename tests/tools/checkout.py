@@ -39,7 +39,7 @@ def role_defaults(role):
 
 def list_private_plugins(root: Path) -> list[Path]:
     """Return the files of the modules, actions and filters that only the collection's roles and playbooks use."""
-    return sorted(file for kind in ("modules", "action", "filter") for file in root.glob(f"plugins/{kind}/_[!_]*.py"))
+    return sorted(root.glob("plugins/*/_[!_]*.py"))
 
 
 def read_galaxy() -> dict[str, Any]:

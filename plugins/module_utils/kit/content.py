@@ -87,6 +87,7 @@ internal_poll_interval = 0.01
 interpreter_python = auto_silent
 localhost_warning = false
 nocows = true
+vars_plugins_enabled = host_group_vars,custodes.security_dr._kit
 """
 
 KEY_FILE = "ansible_ssh_private_key_file"

@@ -13,7 +13,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ...base import playbook_lock
+from ...base import playbook_lock, runner
 from ...base.errors import RecoveryError
 from ...base.service_paths import make_work_directory
 from ...vault.addresses import spelled_as
@@ -51,6 +51,13 @@ def start(settings: Settings, terminal: Terminal, check_mode: bool = False) -> C
     # If the nodes are listed, the inventory may describe another cluster.
     names = {} if kubernetes else dict(zip(members, (host.name for host in settings.hosts)))
     directory = Path(settings.directory)
+    # A drill never resumes, and its locks do not depend on the journal.
+    if not settings.drill and (loss := runner.explain_loss(directory)):
+        terminal.warn(
+            f"The journal in {directory} may be lost with this job: {loss}. If the job fails, the next one cannot "
+            f"resume it, and may find the nodes locked. Set {settings.directory_variable} to an absolute path on a "
+            "persistent volume."
+        )
     opened = open_journal(directory, nodes, datetime.now(timezone.utc), settings.lock_id, writes=not check_mode)
     run = Run(
         nodes=nodes,

@@ -135,6 +135,13 @@ class Settings:
     versions: dict[str, str] = field(default_factory=dict)
 
     @property
+    def directory_variable(self) -> str:
+        """The name of the variable that sets `directory`, except in a drill."""
+        if self.failover_to:
+            return "vault_failover_directory"
+        return "vault_quorum_directory" if self.quorum else "vault_recovery_directory"
+
+    @property
     def from_store(self) -> bool:
         """Whether the snapshot is in a store. A path overrides the store, so one variables file works for both."""
         return bool(self.store) and ("/" not in self.snapshot or is_in_date_folder(self.snapshot))
@@ -294,8 +301,7 @@ class Settings:
                 "vault_recovery_snapshot to the path of a snapshot or a directory."
             )
         if not self.directory:
-            name = "vault_quorum_directory" if self.quorum else "vault_recovery_directory"
-            yield f"{name} is empty. Set it to a directory on the controller."
+            yield f"{self.directory_variable} is empty. Set it to a directory on the controller."
         if unknown := [name for name in self.auth if name not in AUTH_OPTIONS]:
             # A name without a value, or the text after a colon, may be part of a secret.
             names = ", ".join(re.split("[:=]", name)[0] for name in unknown if self.auth[name] is not None)

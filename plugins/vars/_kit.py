@@ -1,0 +1,35 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Load the variables of a recovery kit that is the project of a job."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+name: _kit
+short_description: (Internal) Load the variables of a recovery kit under ansible-runner
+author: the custodes.security_dr authors (@custodes)
+description:
+  - Ansible reads the variables of a kit only for an inventory in the kit, but AWX writes its own inventory elsewhere.
+  - The file C(ansible.cfg) of the kit enables this plugin.
+"""
+
+from typing import Any
+
+from ansible.parsing.dataloader import DataLoader
+from ansible.plugins.vars import BaseVarsPlugin, host_group_vars
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import runner
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+
+
+class VarsModule(BaseVarsPlugin):
+    """See DOCUMENTATION."""
+
+    is_stateless = True
+
+    def get_vars(self, loader: DataLoader, path: str, entities: list[Any]) -> dict[str, Any]:
+        """Return the variables that these groups or hosts would get from an inventory file in the kit."""
+        if runner.is_job() and (kit := find_kit()):
+            return dict(host_group_vars.VarsModule().get_vars(loader, str(kit), entities))
+        return {}
