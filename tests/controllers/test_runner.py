@@ -8,6 +8,8 @@ from lab.restricted import HOME, LASTING, start_restricted_world
 from lab.sites import KIT_PASSWORD, check
 from rebuild import checks
 
+LOSS = "may be lost with this job"
+
 
 @pytest.fixture(scope="module")
 def world():
@@ -42,12 +44,18 @@ def test_the_protection_skips_the_optional_questions(world, protected):
     assert_events_have_no_secret(world)
 
 
+def test_a_job_warns_about_its_journal_before_it_chooses_a_snapshot(world, protected):
+    failed = world.run_job("recover-vault.yml", vault_recovery_snapshot="/missing.snap")
+    assert failed.rc != 0
+    assert LOSS in " ".join(failed.output.split())
+
+
 def test_a_later_job_names_the_missing_answer_and_recovers_with_it(world, protected):
     world.wipe()
-    refused = world.run_job("recover-vault.yml")
+    refused = world.run_job("recover-vault.yml", **LASTING)
     assert refused.rc != 0
     assert "key_shares" in refused.output
-    assert "may be lost with this job" in " ".join(refused.output.split())
+    assert LOSS not in " ".join(refused.output.split())
 
     check(world.run_job("recover-vault.yml", vault_key_shares=world.shares, **LASTING))
 

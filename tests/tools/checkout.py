@@ -38,7 +38,7 @@ def role_defaults(role):
 
 
 def list_private_plugins(root: Path) -> list[Path]:
-    """Return the files of the modules, actions and filters that only the collection's roles and playbooks use."""
+    """Return the files of the plugins that only the collection's roles and playbooks use."""
     return sorted(root.glob("plugins/*/_[!_]*.py"))
 
 
