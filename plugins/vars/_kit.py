@@ -23,13 +23,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base import r
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 
 
-class VarsModule(BaseVarsPlugin):
+class VarsModule(BaseVarsPlugin):  # type: ignore[misc]
     """See DOCUMENTATION."""
 
     is_stateless = True
 
     def get_vars(self, loader: DataLoader, path: str, entities: list[Any]) -> dict[str, Any]:
         """Return the variables that these groups or hosts would get from an inventory file in the kit."""
+        super().get_vars(loader, path, entities)
         if runner.is_job() and (kit := find_kit()):
             return dict(host_group_vars.VarsModule().get_vars(loader, str(kit), entities))
         return {}
