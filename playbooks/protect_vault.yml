@@ -67,11 +67,19 @@
           {{ vault_store | default([]) | custodes.security_dr.stores('vault_store') | selectattr('type', 'eq', 'filesystem') | map(attribute='path') }}
       become: true
       register: __vault_snapshot_inspection
-      # The result has secrets. The next task reports a failure.
+      # The result has secrets. The next tasks report a failure.
       no_log: true
       ignore_errors: true
       ignore_unreachable: true
       when: inventory_hostname in __vault_protect_hosts.values() | flatten | difference(__vault_protect_sites.record.outdated | default([]))
+
+    # With no_log, Ansible drops the message of ssh, even from the registered result.
+    - name: Repeat a failed login to show its error
+      ansible.builtin.ping:
+      register: __vault_protect_login
+      ignore_unreachable: true
+      ignore_errors: true
+      when: __vault_snapshot_inspection is unreachable
 
     - name: Remove the protection
       ansible.builtin.include_tasks: tasks/remove_protection.yml

@@ -9,20 +9,20 @@
 #
 # For a second site, run active_site.yml and inspect_standby.yml first.
 - name: Read the cluster and its stores
-  custodes.security_dr.vault_assessment_info:
-    stores: "{{ __assess_stores | default(omit, true) }}"
-    rpo: "{{ omit if __assess_rpo in [none, ''] else __assess_rpo | string }}"
-    cluster_region: "{{ vault_assess_region | default(omit, true) }}"
-    seal_region: "{{ vault_assess_seal_region | default(omit, true) }}"
-    inventory: "{{ ansible_inventory_sources | select('exists') | list }}"
-    sites: "{{ __vault_sites | combine(__assess_by_host) if __vault_sites is defined else omit }}"
+  custodes.security_dr._vault_assessment:
+    vault: "{{ __assess_vault | custodes.security_dr.controller_connection }}"
+    options:
+      stores: "{{ __assess_stores | default(omit, true) }}"
+      rpo: "{{ omit if __assess_rpo in [none, ''] else __assess_rpo | string }}"
+      cluster_region: "{{ vault_assess_region | default(omit, true) }}"
+      seal_region: "{{ vault_assess_seal_region | default(omit, true) }}"
+      inventory: "{{ ansible_inventory_sources | select('exists') | list }}"
+      sites: "{{ __vault_sites | combine(__assess_by_host) if __vault_sites is defined else omit }}"
   vars:
     __assess_hosts: "{{ __vault_sites.hosts + __vault_sites.standby_hosts }}"
     __assess_by_host:
       addresses: "{{ dict(__assess_hosts | zip(__assess_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default=''))) }}"
       inspections: "{{ dict(__assess_hosts | zip(__assess_hosts | map('extract', hostvars) | map(attribute='__assess_inspection', default={}))) }}"
-  module_defaults:
-    group/custodes.security_dr.vault: "{{ __assess_vault | custodes.security_dr.controller_connection }}"
   register: __assess_result
 
 - name: Show what the cluster would survive

@@ -30,6 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.no
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set, to_plain
 
 SPEC: dict[str, dict[str, Any]] = {"directory": {"type": "str", "required": True}}
@@ -47,6 +48,7 @@ class ActionModule(Action):
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
         super().run(tmp, task_vars)
+        allow_ssh(task_vars, to_any_address=True)
         args = self.validate_argument_spec(argument_spec=SPEC)[1]
         self._variables, self._seen = task_vars or {}, {}
         try:

@@ -10,22 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import (
-    empty_items,
-    empty_options,
-    find_yaml_mistakes,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import (
-    Redactor,
-    list_values,
-    mask_values,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import operations
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sandbox_jobs import identify_live
@@ -38,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_sha
     find_key_shares,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
@@ -78,8 +66,7 @@ class ActionModule(Action):
             result = self._run_on(channel, module, _validate(module, given), secrets)
         except (CustodesError, AnsibleError, OSError) as error:
             result = {"failed": True, "msg": str(error)}
-        masked = mask_values(Redactor(given).result(result), list(list_values(secrets)))
-        shown: Options = escape_result(masked, None)
+        shown = mask_result(result, given, secrets)
         for note in shown.pop("notes", ()):
             Display().warning(note)
         return shown
@@ -108,12 +95,7 @@ class ActionModule(Action):
 def _validate(module: str, given: Options) -> Options:
     """Return the options as the module would see them. Raises ConfigError."""
     spec = {**CONNECTION_SPEC, **AUTH_SPEC, **_MODULES[module]} if module in _WITH_LOGIN else _MODULES[module]
-    validation = ArgumentSpecValidator(spec).validate(given)
-    options = dict(clean_secrets(validation.validated_parameters))
-    for mistake in (*find_yaml_mistakes(spec, given), *validation.error_messages):
-        raise ConfigError(f"Cannot run {module}: {mistake}. Nothing was changed.")
-    if problem := empty_options(spec, given) or empty_items(spec, options):
-        raise ConfigError(problem)
+    options = validate_options(module, spec, given)
     return {**options, "stores": given["stores"], "key_shares": drop_repeated(find_key_shares(options["key_shares"]))}
 
 

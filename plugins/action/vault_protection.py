@@ -41,6 +41,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option, read_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, as_template
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
@@ -211,7 +212,9 @@ class SiteReader:
         """Return a host. `inspection` is the variable with the result of vault_protection_host_info."""
         result = to_plain(self._variables["hostvars"][name].get(inspection, {"msg": "it is not in the play."}))
         if "host" not in result:
-            raise ProtectionError(f"Cannot inspect {name}: {result.get('msg')}")
+            login = Registered.LOGIN.read(self._variables, name)
+            failure = login if login.get("unreachable") else result
+            raise ProtectionError(f"Cannot inspect {name}: {failure.get('msg')}")
         return Host(name, self._read_role_variables(name), result["host"])
 
     def read_site(self, options: Mapping[str, Any], settings: Mapping[str, Any], *, check_mode: bool) -> Site:

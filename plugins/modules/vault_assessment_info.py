@@ -75,37 +75,14 @@ assessment:
 
 import os
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import ASSESSMENT_SPEC, assess_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
 
 
 def main() -> None:
     """Entry point."""
-    module = SecurityDrModule(
-        {
-            "stores": {**STORES_SPEC["stores"], "required": False},
-            "rpo": {"type": SECONDS},
-            "cluster_region": {"type": "str"},
-            "seal_region": {"type": "str"},
-            "inventory": {"type": "list", "elements": "str", "default": []},
-            "sites": {"type": "dict"},
-        }
-    )
-
-    def action() -> dict[str, object]:
-        options = module.params
-        if options["rpo"] is not None and options["rpo"] <= 0:
-            raise ConfigError("Cannot use rpo: it must be longer than 0 seconds. Use a duration such as 30m.")
-        stores, rpo, inventory = options["stores"] or [], options["rpo"], options["inventory"]
-        regions = Regions((options["cluster_region"] or "").strip(), (options["seal_region"] or "").strip())
-        assessment = assess(module.connection(), options, os.environ, stores, rpo, inventory, options["sites"], regions)
-        return {"changed": False, "assessment": assessment}
-
-    module.run(action)
+    module = SecurityDrModule(ASSESSMENT_SPEC)
+    module.run(lambda: assess_options(module.params, os.environ))
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@ class Registered(Enum):
     """The variable of each step."""
 
     INSPECTION = "__vault_snapshot_inspection"
+    LOGIN = "__vault_protect_login"
     CHECK = "__vault_snapshot_check"
     GRANT = "__vault_snapshot_grant"
     INSTALL = "__vault_snapshot_install"

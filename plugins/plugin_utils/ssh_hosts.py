@@ -15,7 +15,8 @@ from typing import Any
 
 from ansible import constants, context
 from ansible.errors import AnsibleError
-from ansible.plugins.loader import connection_loader
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import SSH_VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.ssh import Ssh
@@ -23,14 +24,27 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.ssh_detour import Gateway, SshDetour
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
 
 _OPTIONS = (*SSH_VARIABLES, "host", "control_path", "control_path_dir")
+_VARIABLES = {
+    *SSH_VARIABLES.values(),
+    *(prefix + option for prefix in ("ansible_", "ansible_ssh_") for option in _OPTIONS),
+    *("ansible_ssh_user", "inventory_hostname"),
+}
+"""The variables that may set these options. Others are not rendered, because they may be undefined or secret."""
+_LOOKUP = f"q('config', *{_OPTIONS}, plugin_type='connection', plugin_name='ssh', show_origin=true)"
 _SSH_PLUGINS = ("ssh", "smart")
 
 
-def allow_ssh(task_vars: Mapping[str, Any] | None, hosts: Iterable[str] | None = None) -> None:
-    """Let the Vault clients of this task fall back to SSH. By default, the hosts are those of both sites."""
+def allow_ssh(
+    task_vars: Mapping[str, Any] | None, hosts: Iterable[str] | None = None, *, to_any_address: bool = False
+) -> None:
+    """Let the Vault clients of this task fall back to SSH. By default, the hosts are those of both sites.
+
+    A playbook that does not inspect the hosts cannot tell whose an address is, so it needs `to_any_address`.
+    """
     variables = task_vars or {}
     if hosts is None:
         hosts = [name for group in GROUPS.values() for name in variables.get("groups", {}).get(group, ())]
@@ -40,7 +54,7 @@ def allow_ssh(task_vars: Mapping[str, Any] | None, hosts: Iterable[str] | None =
         with suppress(AnsibleError, OSError, ValueError, KeyError):
             host = variables["hostvars"][name]
             if _get_plugin(host) != "local":
-                gateways.append(_read_gateway(name, host))
+                gateways.append(_read_gateway(name, host, is_inside=to_any_address))
     Route.detour = SshDetour(gateways, Path(constants.DEFAULT_LOCAL_TMP)) if gateways else NO_DETOUR
 
 
@@ -61,26 +75,24 @@ def _get_plugin(host: Mapping[str, Any]) -> str:
 
 def _read_options(host: Mapping[str, Any]) -> tuple[dict[str, Any], set[str]]:
     """Return the options of the connection plugin ssh, and the names of those that are set, but not by a variable."""
-    # Loading the plugin defines its options.
-    connection_loader.get("ssh", class_only=True)
-    definitions = constants.config.get_configuration_definitions("connection", "ssh")
+    templar = Templar(loader=DataLoader(), variables=read_set(host, _VARIABLES))
     values, outside = {}, set()
-    for option in _OPTIONS:
-        given = read_set(host, [variable["name"] for variable in definitions[option]["vars"]])
-        value, origin = constants.config.get_config_value_and_origin(
-            option, plugin_type="connection", plugin_name="ssh", variables=given
-        )
-        if not given and context.CLIARGS.get(option):
-            value, origin = context.CLIARGS[option], "command line"
-        values[option] = to_plain(value)
-        if not given and origin != "default" and value is not None:
+    for option, (value, origin) in zip(_OPTIONS, evaluate(templar, _LOOKUP)):
+        values[option] = value
+        if str(origin).startswith("var:"):
+            continue
+        if argument := context.CLIARGS.get(option):
+            values[option] = to_plain(argument)
+        if argument or (origin != "default" and value is not None):
             outside.add(option)
     return values, outside
 
 
-def _read_gateway(name: str, host: Mapping[str, Any]) -> Gateway:
+def _read_gateway(name: str, host: Mapping[str, Any], *, is_inside: bool) -> Gateway:
     options = _read_options(host)[0]
-    gateway = Gateway(str(name), _build_ssh(options) if _get_plugin(host) in _SSH_PLUGINS else None)
+    gateway = Gateway(
+        str(name), _build_ssh(options) if _get_plugin(host) in _SSH_PLUGINS else None, is_inside=is_inside
+    )
     gateway.names = [str(name), str(options["host"])]
     urls = [host.get("vault_api_addr")]
     if facts := (host.get(Registered.INSPECTION.value) or {}).get("host"):

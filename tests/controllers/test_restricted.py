@@ -7,7 +7,7 @@ import json
 import re
 
 import pytest
-from lab.restricted import start_restricted_world
+from lab.restricted import HOME, start_restricted_world
 from lab.sites import check
 from lab.total_loss import RECOVER
 from rebuild import checks
@@ -28,6 +28,18 @@ def test_the_controller_has_all_restrictions(world):
     for host in world.hosts:
         for port in (22, 8200):
             assert world.shell(f"timeout 1 bash -c ': < /dev/tcp/{host.address}/{port}'").rc == TIMED_OUT
+
+
+def test_the_protection_says_why_a_login_failed(world):
+    refused = world.play("-i", "inventory", "custodes.security_dr.protect_vault", cwd=HOME, ansible_user="stranger")
+    assert re.search(r"Cannot protect the cluster.*Permission denied.*Nothing was changed", refused.output)
+
+
+def test_the_assessment_alone_reaches_the_cluster(world):
+    check(world.play("-i", "inventory", "custodes.security_dr.assess_vault", cwd=HOME))
+    cluster = json.loads((world.home / "vault-assessment.json").read_text())["cluster"]
+    assert not cluster["problem"]
+    assert cluster["id"] == world.ask(world.hosts[0], "sys/health")["cluster_id"]
 
 
 @pytest.fixture(scope="module")

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import getpass
 import json
-import os
+import shlex
 import shutil
 import socket
 import ssl
@@ -20,6 +20,10 @@ from pathlib import Path
 
 import pytest
 from ansible import constants
+from ansible.inventory.manager import InventoryManager
+from ansible.parsing.dataloader import DataLoader
+from ansible.vars.hostvars import HostVars
+from ansible.vars.manager import VariableManager
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     VaultConfigError,
     VaultUnreachableError,
@@ -31,9 +35,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import NO_DETOUR, Route, open_socket
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
-
-SSHD = shutil.which("sshd", path="/usr/sbin:/usr/bin")
-pytestmark = pytest.mark.skipif(not SSHD, reason="needs the package openssh-server")
+from lab.sshd import prepare_sshd
 
 SHARED = "-o ControlMaster=auto -o ControlPersist=2s"
 both_ways = pytest.mark.parametrize("ssh_args", [SHARED, "-q"], ids=["shared", "own login"])
@@ -54,20 +56,25 @@ class Echo(BaseHTTPRequestHandler):
 
 
 @pytest.fixture(scope="module")
-def keys(tmp_path_factory):
+def sshd(tmp_path_factory):
+    return shlex.join(prepare_sshd(tmp_path_factory.mktemp("sshd")))
+
+
+@pytest.fixture(scope="module")
+def keys(tmp_path_factory, sshd):
     path = tmp_path_factory.mktemp("keys")
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", path / "id"], check=True)
     request = "openssl req -x509 -newkey ed25519 -nodes -keyout key -out ca -subj /CN=localhost -addext"
     subprocess.run([*request.split(), "subjectAltName=DNS:localhost"], cwd=path, check=True)
-    if os.getuid() == 0:
-        Path("/run/sshd").mkdir(exist_ok=True)
     return path
 
 
 class Node:
     """ssh starts its own sshd as a ProxyCommand, so no sshd outlives a connection."""
 
-    def __init__(self, keys, directory, monkeypatch):
+    def __init__(self, sshd, keys, directory, monkeypatch):
+        self.sshd = f"{sshd} -i -f {directory}/sshd_config -E {directory}/log"
+        shutil.copy(keys / "id.pub", directory / "authorized")
         self.keys, self.directory, self.monkeypatch = keys, directory, monkeypatch
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Echo)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -80,10 +87,9 @@ class Node:
     def start_task(self, ssh_args=SHARED, forwarding="local", **variables):
         config = self.directory / "sshd_config"
         config.write_text(
-            f"HostKey {self.keys}/id\nAuthorizedKeysFile {self.keys}/id.pub\nStrictModes no\n"
+            f"HostKey {self.keys}/id\nAuthorizedKeysFile {self.directory}/authorized\nStrictModes no\n"
             f"KexAlgorithms curve25519-sha256\nAllowTcpForwarding {forwarding}\nSetEnv HOME={self.directory}\n"
         )
-        sshd = f"{SSHD} -i -f {config} -E {self.directory}/log"
         host = {
             "vault_api_addr": self.url,
             "ansible_user": getpass.getuser(),
@@ -91,11 +97,23 @@ class Node:
             "ansible_host_key_checking": False,
             "ansible_control_path_dir": str(self.directory),
             "ansible_ssh_args": ssh_args,
-            "ansible_ssh_common_args": f"-F none -o UserKnownHostsFile=/dev/null -o 'ProxyCommand={sshd}'",
+            "ansible_ssh_common_args": f"-F none -o UserKnownHostsFile=/dev/null -o 'ProxyCommand={self.sshd}'",
             **variables,
         }
         allow_ssh({"groups": {"vault": ["node"]}, "hostvars": {"node": {**host, "inventory_hostname": "node"}}})
         return host
+
+    def write_ssh_config(self, host):
+        path = self.directory / "ssh_config"
+        path.write_text(
+            f"IdentityFile {self.keys}/id\nUserKnownHostsFile /dev/null\nStrictHostKeyChecking no\n"
+            f"ClearAllForwardings yes\nHost {host}\nProxyCommand {self.sshd}\n"
+        )
+        return path
+
+    def serve_login(self, listener):
+        with listener.accept()[0] as connection:
+            subprocess.run(shlex.split(self.sshd), stdin=connection, stdout=connection, check=False)
 
     def block(self, error):
         def fail(*_arguments, **_options):
@@ -119,13 +137,13 @@ class Node:
 
 
 @pytest.fixture
-def node(keys, monkeypatch):
+def node(sshd, keys, monkeypatch):
     # The path of a socket must be short.
     with tempfile.TemporaryDirectory(dir="/tmp") as directory:
         monkeypatch.setattr(constants, "DEFAULT_LOCAL_TMP", directory)
         monkeypatch.setattr(Route, "detour", NO_DETOUR)
         monkeypatch.setattr(ssh_detour, "resolve_name", lambda _name: [])
-        node = Node(keys, Path(directory), monkeypatch)
+        node = Node(sshd, keys, Path(directory), monkeypatch)
         yield node
         node.stop()
 
@@ -198,6 +216,48 @@ def test_a_failed_ssh_names_both_attempts(node, variables, reason):
     node.start_task(**variables)
     with pytest.raises(VaultUnreachableError, match=f"timed out. Through SSH to node.*{reason}.*recovery_resolve"):
         node.echo()
+
+
+@both_ways
+def test_a_restricted_key_is_named(node, ssh_args):
+    authorized = node.directory / "authorized"
+    authorized.write_text(f"restrict {authorized.read_text()}")
+    node.block(socket.timeout())
+    node.start_task(ssh_args)
+    with pytest.raises(VaultConfigError, match="'restrict' in authorized_keys also needs 'port-forwarding'"):
+        node.echo()
+
+
+@both_ways
+def test_a_relative_config_file_that_clears_forwardings(node, ssh_args, monkeypatch):
+    monkeypatch.chdir(node.directory)
+    node.block(socket.timeout())
+    node.start_task(ssh_args, ansible_ssh_common_args=f"-F {node.write_ssh_config('node').name}")
+    assert node.echo() == "hello"
+
+
+def test_a_templated_jump_host_without_a_shared_connection(node):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=node.serve_login, args=[listener], daemon=True).start()
+        host = node.start_task(f"-o ControlMaster=no -F {node.write_ssh_config('jump')}")
+        host.update(ansible_host="127.0.0.1", ansible_port=listener.getsockname()[1])
+        host.update(ansible_ssh_common_args="-J {{ bastion }}", bastion="jump")
+        source, loader = node.directory / "inventory.yml", DataLoader()
+        source.write_text(json.dumps({"vault": {"hosts": {"node": host}}}))
+        inventory = InventoryManager(loader, str(source))
+        allow_ssh({"hostvars": HostVars(inventory, VariableManager(loader, inventory), loader)}, ["node"])
+        node.block(socket.timeout())
+        assert node.echo() == "hello"
+    assert node.count_logins() == 2
+
+
+def test_an_address_that_the_inventory_lacks(node):
+    node.block(socket.timeout())
+    host = node.start_task(vault_api_addr=None, inventory_hostname="node")
+    with pytest.raises(VaultUnreachableError):
+        node.echo()
+    allow_ssh({"hostvars": {"node": host}}, ["node"], to_any_address=True)
+    assert node.echo() == "hello"
 
 
 def test_the_login_of_ansible_is_reused(node):

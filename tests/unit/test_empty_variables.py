@@ -29,7 +29,7 @@ def test_the_assessment_gets_its_defaults(empty):
     variables = load("playbooks/assess_vault.yml")[-1]["tasks"][-1]["vars"]
     read, show = load("playbooks/tasks/assess.yml")
     options = {
-        **read["custodes.security_dr.vault_assessment_info"],
+        **read["custodes.security_dr._vault_assessment"]["options"],
         **show["custodes.security_dr.vault_assessment_report"],
     }
     templar = Templar(DataLoader(), {**variables, **given, "__assess_inputs": {"rpo": None}})

@@ -10,7 +10,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any
 
+from ..base.durations import SECONDS
+from ..base.errors import ConfigError
 from ..base.times import format_utc
+from ..stores.options import STORES_SPEC
 from ..vault.connection import Connection
 from . import disasters
 from .cluster import observe_cluster
@@ -22,6 +25,14 @@ from .proof import add_proof
 from .sites import observe_sites
 from .stores import observe_stores
 
+ASSESSMENT_SPEC: dict[str, dict[str, Any]] = {
+    "stores": {**STORES_SPEC["stores"], "required": False},
+    "rpo": {"type": SECONDS},
+    "cluster_region": {"type": "str"},
+    "seal_region": {"type": "str"},
+    "inventory": {"type": "list", "elements": "str", "default": []},
+    "sites": {"type": "dict"},
+}
 FORMAT = 1
 DISASTERS = (
     ("node_lost", "A node is lost", disasters.lose_node),
@@ -32,6 +43,17 @@ DISASTERS = (
     ("no_login", "No login works after a restore", disasters.lose_logins),
     ("credentials_stolen", "The backup's credentials are stolen", disasters.lose_credentials),
 )
+
+
+def assess_options(options: Mapping[str, Any], environ: Mapping[str, str]) -> dict[str, Any]:
+    """Return the result of vault_assessment_info for its validated options. Raises CustodesError."""
+    if options["rpo"] is not None and options["rpo"] <= 0:
+        raise ConfigError("Cannot use rpo: it must be longer than 0 seconds. Use a duration such as 30m.")
+    stores, rpo, inventory = options["stores"] or [], options["rpo"], options["inventory"]
+    regions = Regions((options["cluster_region"] or "").strip(), (options["seal_region"] or "").strip())
+    connection = Connection.from_options(options)
+    assessment = assess(connection, options, environ, stores, rpo, inventory, options["sites"], regions)
+    return {"changed": False, "assessment": assessment}
 
 
 def assess(

@@ -157,19 +157,17 @@ def from_exception(
         if proxied:
             socks = "SOCKS" in texts and ": PySocks, which SOCKS proxies need, is not installed"
             return VaultConfigError(
-                f"{label}: the proxy cannot be used{socks or ''}. Set its address to http://HOST:PORT, or set the "
-                "proxies option to {} to connect without a proxy."
+                f"{label}: the proxy cannot be used{socks or ''}. Set its address to http://HOST:PORT, or "
+                f"{_advise_bypass(base)}."
             ), True
         return VaultConfigError(
             f"{label}: the address is not valid. Set the url option to https://HOST:PORT. If the cluster advertises "
             "this address, correct api_addr in the leader's configuration."
         ), True
     if proxied and (problem := _describe_proxy_problem(causes, connect)):
-        ignores_no_proxy = re.search(r"\(from (VAULT|BAO)_", base)
-        bypass = "unset that variable" if ignores_no_proxy else "add Vault's host to NO_PROXY"
         return VaultUnreachableError(
-            f"{label}: {problem}. Nothing was sent to Vault. Correct the address of the proxy, or connect without it: "
-            f"{bypass}, or set the proxies option to {{}}."
+            f"{label}: {problem}. Nothing was sent to Vault. Correct the address of the proxy, or "
+            f"{_advise_bypass(base)}."
         ), True
     if any(isinstance(cause, socket.gaierror) for cause in causes) or "NameResolution" in texts:
         return VaultUnreachableError(
@@ -299,8 +297,8 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
         )
     if status == 407:
         return VaultUnreachableError(
-            f"{label}: the proxy requires a login (HTTP 407). Add a user name and password to the proxy URL, or set "
-            "the proxies option to {} to connect without the proxy."
+            f"{label}: the proxy requires a login (HTTP 407). Add a user name and password to the proxy URL, or "
+            f"{_advise_bypass(base)}."
         )
     if status == 503 and "sealed" in message:
         return _explain_sealed(label, message)
@@ -347,6 +345,16 @@ def add_environment(error: VaultError, trusted: object = None, status: int = 0) 
     if status < 500:
         text += describe_unused(os.environ, is_connected=bool(status))
     error.args = (text, *error.args[1:])
+
+
+def _advise_bypass(base: str) -> str:
+    """Return how to turn off the proxy that `describe_proxy` has named in `base`."""
+    origin = re.search(r"\(from (\w+)\)", base)
+    if not origin:
+        return "connect without it: where you have set proxies, set it to {}"
+    if origin[1].startswith(("VAULT_", "BAO_")):
+        return f"connect without it: unset {origin[1]}"
+    return f"connect without it: unset {origin[1]}, or add Vault's host to NO_PROXY"
 
 
 def describe_proxy(url: str, proxies: Mapping[str, str], variable: str) -> str:

@@ -184,8 +184,8 @@ def _explain(gateway: Gateway, address: Address, failure: BaseException, error: 
     if isinstance(error, ForwardingError):
         return VaultConfigError(
             f"{tried}: the server listens, but sshd does not forward to it. In sshd_config of that host, set "
-            f"'AllowTcpForwarding local' and 'DisableForwarding no', and let PermitOpen and the options of your key "
-            f"allow {target}. Or {_TUNNEL_ADVICE}."
+            f"'AllowTcpForwarding local' and 'DisableForwarding no', and let PermitOpen allow {target}. "
+            f"A key with 'restrict' in authorized_keys also needs 'port-forwarding'. Or {_TUNNEL_ADVICE}."
         )
     return VaultUnreachableError(
         f"{tried}: {error}. Check that the host and Vault are running, and that ssh logs in without a question. Or "

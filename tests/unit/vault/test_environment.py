@@ -6,6 +6,7 @@
 import http.server
 import os
 import shutil
+import socket
 import ssl
 import subprocess
 import sys
@@ -117,6 +118,22 @@ def test_inline_ca_client_certificate_and_token_helper(listener, shell, client):
     shell.update(VAULT_CACERT_BYTES=Path("root.pem").read_text(), VAULT_CONFIG_PATH="config")
     shell.update(VAULT_CLIENT_CERT="other.pem", VAULT_CLIENT_KEY="other.key")
     assert client() == f"for-{shell['VAULT_ADDR']}"
+
+
+def test_ca_directory_and_token_helper_of_openbao(listener, shell):
+    shell.update(BAO_ADDR=shell.pop("VAULT_ADDR"), BAO_CAPATH="cas", BAO_CONFIG_PATH="config")
+    assert look_up() == f"for-{shell['BAO_ADDR']}"
+
+
+@pytest.mark.parametrize(
+    ("variable", "alternative"), [("HTTPS_PROXY", ", or add Vault's host to NO_PROXY"), ("BAO_PROXY_ADDR", "")]
+)
+def test_a_proxy_that_refuses_is_named_with_the_way_around_it(shell, variable, alternative):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        shell.update({"VAULT_ADDR": "https://vault.test", variable: f"http://127.0.0.1:{closed.getsockname()[1]}"})
+        with pytest.raises(VaultError, match=rf"the proxy refused.*unset {variable}{alternative}\.$"):
+            look_up()
 
 
 def test_tls_stays_verified_and_the_error_names_unused_variables(listener, shell):

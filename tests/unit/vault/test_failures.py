@@ -204,7 +204,7 @@ def test_failure_of_the_proxy_is_not_reported_as_a_failure_of_vault() -> None:
         error, unsent = from_exception(exception, "POST", "https://v through …", "/v1/x", (5.0, 30.0), proxied=True)
         assert error.__class__ is UNREACHABLE
         assert message in str(error)
-        assert "set the proxies option to {}" in str(error)
+        assert "where you have set proxies, set it to {}" in str(error)
         assert unsent is True
 
 
