@@ -41,6 +41,7 @@ _KNOWN_OPTIONS = {
     "accept_flagged",
     "seal_key_id",
     "recovery_role",
+    "raft_log",
     "rpo",
     "site_host",
     *_NUMERIC_OPTIONS,
