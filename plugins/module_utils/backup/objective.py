@@ -13,15 +13,60 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from ..base.durations import parse_duration
-from ..base.errors import CustodesError
+from ..base.durations import SECONDS, parse_duration
+from ..base.errors import ConfigError, CustodesError
+from ..base.settings import read_duration
 from ..base.untrusted import load_object_at
 from ..stores.options import parse_stores
-from .schedule import DAY, HOUR, get_interval, read_rpo
+from .schedule import DAY, HOUR, MIN_RPO, get_interval
 
 Options = Mapping[str, Any]
 
 _PLACE = ("type", "path", "bucket", "container", "prefix", "endpoint_url")
+_MIN_LOG_RPO = 5
+"""Within the objective, the agent must notice an entry and upload it."""
+_RPO_BESIDE_LOG = 1800.0
+
+
+@dataclass(frozen=True)
+class Objective:
+    """The seconds of data that may be lost.
+
+    Attributes:
+        snapshots: the maximum age of the newest snapshot, or None without an objective.
+        log: the maximum lag of the archive of the Raft log, or None if snapshots alone meet the objective.
+    """
+
+    snapshots: float | None = None
+    log: float | None = None
+
+    @classmethod
+    def read(cls, value: object, name: str = "vault_rpo") -> Objective:
+        """Return the objective that the user has given. None and "" mean that there is none. Raises ConfigError."""
+        if value is None or value == "":
+            return cls()
+        seconds = read_duration(value, name, SECONDS)
+        if seconds < _MIN_LOG_RPO:
+            raise ConfigError(
+                f"{name} is {seconds:g} seconds, but must be at least {_MIN_LOG_RPO}. Use a value such as 10s or 30m."
+            )
+        return cls.from_seconds(seconds)
+
+    @classmethod
+    def from_seconds(cls, seconds: float) -> Objective:
+        """Return the objective for an accepted loss."""
+        return cls(_RPO_BESIDE_LOG, seconds) if seconds < MIN_RPO else cls(seconds)
+
+    @classmethod
+    def from_config(cls, config: Options) -> Objective:
+        """Return the objective of an installed agent."""
+        log = config.get("raft_log") or {}
+        return cls(config.get("rpo"), log.get("rpo"))
+
+    @property
+    def seconds(self) -> float | None:
+        """The accepted loss."""
+        return self.log or self.snapshots
 
 
 @dataclass(frozen=True)
@@ -90,7 +135,7 @@ def derive_plan(
     Raises:
         ConfigError: the objective is invalid.
     """
-    seconds = read_rpo(rpo, "vault_rpo")
+    seconds = Objective.read(rpo).snapshots
     if seconds is None:
         return Plan(destinations=destinations)
     interval, nightly = get_interval(seconds), Plan()

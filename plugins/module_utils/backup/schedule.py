@@ -20,15 +20,17 @@ _INTERVALS = [60 * minutes for minutes in (1, 2, 3, 4, 5, 6, 10, 12, 15, 20, 30)
 _INTERVALS += [HOUR * hours for hours in (1, 2, 3, 4, 6, 8, 12, 24)]
 """A calendar repeats evenly only at these intervals. With at least one run a day, a stopped timer is noticed."""
 
+MIN_RPO = 2 * _INTERVALS[0]
+
 _MEASURED_GAPS = 10
 
 
 def read_rpo(value: object, name: str) -> float | None:
-    """Return a recovery point objective in seconds, or None for None and "". Raises ConfigError."""
+    """Return the objective of the snapshots in seconds, or None for None and "". Raises ConfigError."""
     if value is None or value == "":
         return None
     seconds = read_duration(value, name, SECONDS)
-    if seconds < 2 * _INTERVALS[0]:
+    if seconds < MIN_RPO:
         raise ConfigError(f"{name} is {seconds:g} seconds, but must be at least 2 minutes. Use a value such as 30m.")
     return seconds
 
