@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read single values from the database of a running server. Source of the format: bbolt, internal/common.
+"""Read values from the database of a running server. Source of the format: bbolt, internal/common.
 
 A search through the file would also find the outdated values in free pages, so this follows the tree from its root.
 """
@@ -10,11 +10,14 @@ from __future__ import annotations
 
 import os
 import struct
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from typing import NamedTuple
+from functools import lru_cache
+from typing import NamedTuple, TypeVar
 
 from ..base.untrusted import DataError
+
+_Result = TypeVar("_Result")
 
 _MAGIC, _VERSION = 0xED0CDAED, 2
 _PAGE_SIZES = [1024 << shift for shift in range(15)]
@@ -54,10 +57,22 @@ def read_values(descriptor: int, names: Sequence[tuple[bytes, bytes]]) -> list[b
         DataError: the file is not a bbolt database, is damaged, or changed during every attempt.
         OSError: the file cannot be read.
     """
+    return _read_consistently(descriptor, lambda tree: [tree.get(bucket, key) for bucket, key in names])
+
+
+def read_leaf(descriptor: int, bucket: bytes, key: bytes) -> dict[bytes, bytes]:
+    """Return a key with its value, and some of the keys that follow it. Raises the errors of `read_values`.
+
+    One page is little enough to be read between two transactions of a busy server.
+    """
+    return _read_consistently(descriptor, lambda tree: tree.read_leaf(bucket, key))
+
+
+def _read_consistently(descriptor: int, read: Callable[[_Tree], _Result]) -> _Result:
     for _attempt in range(_ATTEMPTS):
         tree = _Tree(descriptor)
         try:
-            values = [tree.get(bucket, key) for bucket, key in names]
+            values = read(tree)
         except DataError:
             if tree.is_current():
                 raise
@@ -78,13 +93,25 @@ class _Tree:
         return self._read_meta() == self._meta
 
     def get(self, bucket: bytes, key: bytes) -> bytes | None:
+        value = self._find(self._find_bucket(bucket), key)
+        return None if value is None else self._read(*value)
+
+    def read_leaf(self, bucket: bytes, first: bytes) -> dict[bytes, bytes]:
+        values, size = {}, 0
+        for key, value in self._iter_leaf(self._find_bucket(bucket), first):
+            if key >= first:
+                values[key] = self._read(*value)
+                size += len(key) + value.size
+            if size >= _MAX_BYTES // 4:
+                break
+        return values
+
+    def _find_bucket(self, bucket: bytes) -> int | None:
         header = self._find(self._meta.root * self._meta.page_size, bucket)
         if header is None:
             return None
         (root,) = self._unpack(_BUCKET, header.offset)
-        page = root * self._meta.page_size if root else header.offset + _BUCKET.size
-        value = self._find(page, key)
-        return None if value is None else self._read(*value)
+        return root * self._meta.page_size if root else header.offset + _BUCKET.size
 
     def _read_meta(self) -> _Meta:
         """Return the newer of the valid meta pages. A crash or a write in progress can leave one of them invalid."""
@@ -104,34 +131,38 @@ class _Tree:
         is_known = (meta.magic, meta.version) == (_MAGIC, _VERSION)
         return meta if is_known and meta.checksum == _hash(data[:-8]) else None
 
-    def _find(self, page: int, key: bytes) -> _Span | None:
+    def _find(self, page: int | None, key: bytes) -> _Span | None:
+        return next((value for name, value in self._iter_leaf(page, key) if name == key), None)
+
+    def _iter_leaf(self, page: int | None, key: bytes) -> Iterator[tuple[bytes, _Span]]:
+        """Return the elements of the only leaf below a page that can have the key."""
         for _level in range(_MAX_DEPTH):
+            if page is None:
+                return iter(())
             kind, count = self._unpack(_PAGE, page)
+            elements = _locate_elements(page, count)
             if kind == _LEAF:
-                return self._search_leaf(page, count, key)
+                return map(self._read_leaf_element, elements)
             if kind != _BRANCH:
                 raise DataError("a page has an unknown type")
-            child = self._search_branch(page, count, key)
-            if child is None:
-                return None
-            page = child * self._meta.page_size
+            page = self._search_branch(elements, key)
         raise DataError("its tree is too deep")
 
-    def _search_branch(self, page: int, count: int, key: bytes) -> int | None:
+    def _search_branch(self, elements: range, key: bytes) -> int | None:
         found = None
-        for element in _locate_elements(page, count):
-            distance, key_size, child = self._unpack(_BRANCH_ELEMENT, element)
-            if self._read(element + distance, key_size) > key:
-                break
-            found = child
+        while elements:
+            middle = len(elements) // 2
+            distance, key_size, child = self._unpack(_BRANCH_ELEMENT, elements[middle])
+            if self._read(elements[middle] + distance, key_size) > key:
+                elements = elements[:middle]
+            else:
+                found = child * self._meta.page_size
+                elements = elements[middle + 1 :]
         return found
 
-    def _search_leaf(self, page: int, count: int, key: bytes) -> _Span | None:
-        for element in _locate_elements(page, count):
-            distance, key_size, value_size = self._unpack(_LEAF_ELEMENT, element)
-            if self._read(element + distance, key_size) == key:
-                return _Span(element + distance + key_size, value_size)
-        return None
+    def _read_leaf_element(self, element: int) -> tuple[bytes, _Span]:
+        distance, key_size, value_size = self._unpack(_LEAF_ELEMENT, element)
+        return self._read(element + distance, key_size), _Span(element + distance + key_size, value_size)
 
     def _unpack(self, layout: struct.Struct, offset: int) -> tuple[int, ...]:
         return layout.unpack(self._read(offset, layout.size))
@@ -146,6 +177,7 @@ class _Tree:
         raise DataError("it is cut off")
 
 
+@lru_cache(maxsize=8)
 def _hash(data: bytes) -> int:
     """Return the 64-bit FNV-1a hash."""
     value = 0xCBF29CE484222325
@@ -154,7 +186,7 @@ def _hash(data: bytes) -> int:
     return value
 
 
-def _locate_elements(page: int, count: int) -> Iterator[int]:
-    """Yield the offset of each element of a page. Both types of element have the same size."""
-    for number in range(count):
-        yield page + _PAGE.size + number * _LEAF_ELEMENT.size
+def _locate_elements(page: int, count: int) -> range:
+    """Return the offset of each element of a page. Both types of element have the same size."""
+    first = page + _PAGE.size
+    return range(first, first + count * _LEAF_ELEMENT.size, _LEAF_ELEMENT.size)
