@@ -441,6 +441,24 @@ situations:
       'vault_snapshot_last_run_result{result="failed"}': [0, 1, 0]
       'vault_snapshot_last_run_result{result="skipped"}': [0, 0, 1]
 
+  - alert: VaultLogArchiveLagging
+    fault: The service that archives the Raft log stops
+    near_miss: Another node continues after an election
+    job: node
+    series:
+      vault_snapshot_log_rpo_seconds: 10
+      'vault_snapshot_log_complete_until_timestamp_seconds{destination="s3"}': ["now-5", "fault-5", "fault-5"]
+      'vault_snapshot_log_complete_until_timestamp_seconds{destination="s3",instance="next"}': [~, ~, "~ ~ ~ ~ now-5"]
+
+  - alert: VaultLogArchiveUntrusted
+    fault: The log archive fails its proof
+    near_miss: The last proof is 25 hours old
+    threshold: seconds since the last proof
+    job: node
+    series:
+      'vault_snapshot_log_trusted{destination="s3"}': [1, 0, 1]
+      'vault_snapshot_log_last_proof_timestamp_seconds{destination="s3"}': "now-90000"
+
   - alert: VaultStandbySiteLagging
     fault: The standby site reports no current copy
     near_miss: One comparison with the leader fails

@@ -34,7 +34,7 @@ class Writer:
     """Context manager with one thread for each node, so that a node that hangs delays no other write.
 
     Args:
-        addresses: the IP address of each node, by host.
+        addresses: the IP address of each node, by host. It may end with a colon and a port.
         interval: seconds between two writes to one node.
     """
 
@@ -88,7 +88,8 @@ class Writer:
         return max((later - earlier for earlier, later in itertools.pairwise(times)), default=0.0)
 
     def _write(self, host: str, address: str, offset: float) -> None:
-        connection = http.client.HTTPSConnection(address, 8200, timeout=1, context=self._context)
+        port = None if ":" in address else 8200
+        connection = http.client.HTTPSConnection(address, port, timeout=1, context=self._context)
         self._stopped.wait(offset)
         for number in itertools.count():
             key, sent = f"{host}-{number}", time.monotonic()

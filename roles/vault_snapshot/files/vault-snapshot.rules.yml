@@ -91,6 +91,41 @@ groups:
             targets of the Vault hosts need the same cluster label as the Vault targets.{{ end }}{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-metrics-missing.md
 
+      # Only hosts with a log archive export these series. The lag counts until the scrape, so the scrape interval does not add to it.
+      # A dead service leaves its last values in the file. If no node ships, there is only the objective.
+      - alert: VaultLogArchiveLagging
+        expr: >-
+          min by (cluster, vault, destination)
+          (timestamp(vault_snapshot_log_complete_until_timestamp_seconds) - vault_snapshot_log_complete_until_timestamp_seconds)
+          > on (cluster, vault) group_left () min by (cluster, vault) (vault_snapshot_log_rpo_seconds)
+          or group by (cluster, vault) (vault_snapshot_log_rpo_seconds)
+          unless on (cluster, vault) vault_snapshot_log_complete_until_timestamp_seconds
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The log archive of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} misses its objective.
+          description: >-
+            {{ with $labels.destination }}The newest writes are not known to be in {{ . }}.{{ else }}No node archives the Raft log.{{ end }}
+            Check custodes-raft-log.service on the leader.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-log-archive-lagging.md
+
+      # The archive proves itself daily. The `for` duration covers the first proof.
+      - alert: VaultLogArchiveUntrusted
+        expr: >-
+          min by (cluster, vault, destination) (vault_snapshot_log_trusted) == 0
+          or time() - max by (cluster, vault, destination) (vault_snapshot_log_last_proof_timestamp_seconds) > (26 * 3600)
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The log archive in {{ $labels.destination }} has failed its proof, or has no recent one.
+          description: >-
+            A recovery may get only the data of the last snapshot. The reason is in the journal of custodes-raft-log.service on the leader.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-log-archive-untrusted.md
+
       # Only hosts with a second site export vault_site_active. A failover uses the most advanced copy, so one current host is enough.
       # The `for` duration covers one failed run of the timer.
       - alert: VaultStandbySiteLagging
