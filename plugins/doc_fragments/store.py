@@ -67,6 +67,10 @@ options:
         description:
           - Private age key, to read encrypted snapshots. Do not set it on a host that only writes backups.
         type: str
+      log_key:
+        description:
+          - Key that authenticates the archive of the Raft log, as 64 hexadecimal digits. The recovery kit has it.
+        type: str
       service_account_key:
         description:
           - JSON key of a service account, for V(gcs). By default, Application Default Credentials are used.

@@ -21,7 +21,7 @@ CREDENTIAL_SUFFIX = "_credential"
 SECRET_OPTIONS = frozenset(
     {"token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token", "secret_key", "session_token"}
     | {"restored_secret_id", "current_key", "previous_key", "client_secret"}
-    | {"service_account_key", "access_token", "account_key", "sas_token", "age_identity"}
+    | {"service_account_key", "access_token", "account_key", "sas_token", "age_identity", "log_key"}
 )
 """Options of logins, snapshot stores and seals that are treated as secrets in every section."""
 

@@ -15,6 +15,7 @@ from ..base.text import escape_line
 from ..snapshot.manifest import is_manifest
 from ..snapshot.names import (
     ESCROW_FOLDER,
+    LOG_FOLDER,
     SERVER_FILES_FOLDER,
     UNKNOWN_TIME,
     cluster_in_name,
@@ -168,7 +169,7 @@ def _describe(store: Store, listing: Listing, unknown: Sequence[str]) -> Iterato
     ]
     # The escrow snapshots matter only if there is no other snapshot.
     expected = [f"{ESCROW_FOLDER}/"] if listing.sizes else []
-    folders = [name for name in listing.folders if name not in (*expected, f"{SERVER_FILES_FOLDER}/")]
+    folders = [name for name in listing.folders if name not in (*expected, f"{SERVER_FILES_FOLDER}/", f"{LOG_FOLDER}/")]
     for names, reason in (
         (folders, "folders that are not named by a date, and may belong to another cluster"),
         (files, "files that are not named like a snapshot (.snap or .snapshot, with or without .gz)"),

@@ -21,7 +21,7 @@ CONFIDENTIAL_NAME = (
     # In an Alertmanager receiver, options such as url_secret hold the name of a secret.
     r"(?<!url_)(?<!key_)(?<!token_)(?<!password_)secret|"
     r"(?:api|auth|secret|private|current|previous|routing|service|account|shared|consumer|secret[_-]?access)[_-]?key)"
-    r"|secrets|SetCredential|(?:.*_)?age_identity"
+    r"|secrets|SetCredential|(?:.*_)?(?:age_identity|log_key)"
 )
 CONFIDENTIAL_PARAMETER = r"(?i)(?:.*[_.-])?(?:key|sig|signature|auth|code|secret)"
 # The auth parameter of the SNMP exporter is the name of a section in its configuration, such as public_v2.

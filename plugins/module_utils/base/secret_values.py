@@ -14,7 +14,7 @@ _PASSWORDS = frozenset({"password", "url_password"})
 _OPTIONS = _PASSWORDS.union(
     {"token", "role_id", "secret_id", "jwt", "restored_role_id", "restored_secret_id", "target_token", "api_key"},
     {"aws_access_key", "aws_secret_key", "aws_security_token", "access_key", "secret_key", "session_token"},
-    {"service_account_key", "access_token", "account_key", "sas_token", "age_identity"},
+    {"service_account_key", "access_token", "account_key", "sas_token", "age_identity", "log_key"},
 )
 
 

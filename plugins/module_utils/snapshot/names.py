@@ -13,6 +13,8 @@ SUFFIX = ".snap"
 ESCROW_FOLDER = "escrow"
 """The folder of a store in which the backup, the recovery and the assessment find escrow snapshots."""
 
+LOG_FOLDER = "log"
+"""Folder of a store with the archive of the Raft log."""
 SERVER_FILES_FOLDER = "server-files"
 
 UNKNOWN_TIME = datetime.fromtimestamp(0, timezone.utc)

@@ -71,7 +71,7 @@ def _open_plain_store(kind: str, options: Mapping[str, Any]) -> Store:
         raise StoreError(
             f"The destination {options['path']} is not an absolute path. Use a path that starts with a slash."
         )
-    return FilesystemStore(options["path"])
+    return FilesystemStore(options["path"], options.get("log_key"))
 
 
 def _check_names(kind: str, options: Mapping[str, Any]) -> None:
@@ -100,6 +100,8 @@ def _check_values(kind: str, options: Mapping[str, Any]) -> None:
             f"{subject} has an invalid endpoint_url. Use https://HOST, without credentials or a query. Only a loopback "
             "address may use http."
         )
+    if "log_key" in options and not re.fullmatch("[0-9a-fA-F]{64}", options["log_key"]):
+        raise StoreError(f"{subject} has a log_key that is not 64 hexadecimal digits. Copy it from the recovery kit.")
     if "age_recipients" in options and not options["age_recipients"]:
         raise StoreError(f"{subject} has an empty age_recipients. Add a public key, or remove the option.")
     for name, value in options.items():

@@ -141,6 +141,18 @@ class Store(Protocol):
     def read_manifest(self, name: str) -> Manifest | None:
         """Return the content of ``<name>.json``, or None if the file does not exist."""
 
+    def write_file(self, name: str, data: bytes) -> None:
+        """Write a small file, without age. It can be in a folder. For these files, the caller checks the name."""
+
+    def read_file(self, name: str, limit: int) -> bytes:
+        """Return a small file, without age. Stop reading after more than `limit` bytes."""
+
+    def list_folder(self, folder: str) -> list[str]:
+        """Return the names in a folder, relative to it. The name of each folder ends with a slash."""
+
+    def delete_file(self, name: str) -> None:
+        """Delete a small file if it exists."""
+
     def list_locks(self) -> list[str]:
         """Return the names of the manifests that are recovery locks."""
 

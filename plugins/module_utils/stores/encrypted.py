@@ -169,10 +169,25 @@ class EncryptedStore:
                 start_in_thread(decrypt)
                 yield read()
 
+    def encrypt(self, data: bytes) -> bytes:
+        """Return the data, encrypted for the recipients."""
+        if not self._recipients:
+            raise StoreError(f"Cannot encrypt for {self.label}: age_recipients is not set.")
+        return bytes(self._age.encrypt(data, self._recipients))
+
+    def decrypt(self, data: bytes, name: str) -> bytes:
+        """Return the decrypted data of the file with this name."""
+        if not self._identities:
+            raise StoreError(f"Cannot decrypt {name} in {self.label}: the private key is missing. Set age_identity.")
+        try:
+            return bytes(self._age.decrypt(data, self._identities))
+        except (self._age.DecryptError, OSError, ValueError) as error:
+            raise StoreError(f"Cannot decrypt {name} in {self.label}: {_explain(error)}") from None
+
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         # A lock and the result of a restore test describe no snapshot of their own name.
         if name in self._written:
-            sealed = base64.b64encode(self._age.encrypt(json.dumps(manifest).encode(), self._recipients)).decode()
+            sealed = base64.b64encode(self.encrypt(json.dumps(manifest).encode())).decode()
             public = {key: manifest[key] for key in PUBLIC_FIELDS if key in manifest}
             passport = {mark: (manifest.get("passport") or {}).get(mark) for mark in _PUBLIC_MARKS}
             sha256, size = self._written[name]

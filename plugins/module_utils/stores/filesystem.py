@@ -72,8 +72,9 @@ class _FileWriter:
 class FilesystemStore:
     """A directory. The first write creates it with mode 0700 if its parent directory exists."""
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, log_key: str | None = None) -> None:
         self.label = path
+        self.log_key = log_key
         self._directory = Path(path)
         self.ignored_names: list[str] = []
         """Snapshots that the last listing left out because of their names."""
@@ -177,6 +178,39 @@ class FilesystemStore:
     def read_manifest(self, name: str) -> Manifest | None:
         return read_manifest(self._path(name, reading=True))
 
+    def write_file(self, name: str, data: bytes) -> None:
+        self._make_directory()
+        self._make_directory(os.path.dirname(name))
+        with new_file(self._directory / name) as file:
+            file.write(data)
+
+    def read_file(self, name: str, limit: int) -> bytes:
+        with self.reader(name) as chunks:
+            return b"".join(islice(chunks, limit // _CHUNK + 1))
+
+    def list_folder(self, folder: str) -> list[str]:
+        try:
+            with os.scandir(self._directory / folder) as scan:
+                entries = islice(scan, MAX_ENTRIES)
+                return [f"{one.name}/" if one.is_dir(follow_symlinks=False) else one.name for one in entries]
+        except (FileNotFoundError, NotADirectoryError):
+            self._check_parent()
+            return []
+        except OSError as error:
+            raise self._unreadable(error) from error
+
+    def delete_file(self, name: str) -> None:
+        try:
+            remove_file(self._directory / name)
+        except FileNotFoundError:
+            return
+        except OSError as error:
+            raise StoreError(f"Cannot delete {name} in {self._directory}: {explain(error)}.") from error
+        # As in a bucket, a folder disappears with its last file.
+        with suppress(OSError):
+            while name := os.path.dirname(name):
+                (self._directory / name).rmdir()
+
     def list_locks(self) -> list[str]:
         try:
             names = fnmatch.filter(os.listdir(self._directory), LOCK.format("*") + MANIFEST_SUFFIX)
@@ -235,13 +269,13 @@ class FilesystemStore:
                 f"Cannot read {file.name}: {explain(error)}. Check the disk, or use another copy."
             ) from error
 
-    def _make_directory(self) -> None:
+    def _make_directory(self, folder: str = "") -> None:
         self._check_parent()
         try:
-            make_directory(self._directory)
+            make_directory(self._directory / folder)
         except OSError as error:
             raise StoreError(
-                f"Cannot create the directory {self._directory}: {explain(error)}. Create it manually."
+                f"Cannot create the directory {self._directory / folder}: {explain(error)}. Create it manually."
             ) from error
 
     def _check_parent(self) -> None:

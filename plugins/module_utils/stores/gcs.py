@@ -16,6 +16,7 @@ from ..base.errors import StoreError
 from ..base.untrusted import load_json
 from ..net.proxies import ignore_system_proxies
 from .base import make_import_error
+from .objects import get_content_type
 from .sdk import Properties, SdkStore, configure_session
 
 ENDPOINT = "https://storage.googleapis.com"
@@ -144,12 +145,14 @@ class GcsStore(SdkStore):
         if retention := self.get_retention(key):
             blob.retention.mode, blob.retention.retain_until_time = retention
         arguments = {} if is_manifest else {"if_generation_match": 0}
-        content_type = "application/json" if is_manifest else "application/octet-stream"
+        content_type = get_content_type(key)
         url = blob.create_resumable_upload_session(content_type, checksum=None, **arguments, **self._get_limits())
         put = partial(self._session.put, url, timeout=self.timeout)
         try:
             yield (upload := _Upload(put, lambda: self._get_limits()["retry"], self.part_size))
-            self._checksums[key] = upload.finish()
+            checksum = upload.finish()
+            if not is_manifest:
+                self._checksums[key] = checksum
         except BaseException:
             with suppress(Exception):
                 self._session.delete(url, timeout=self.timeout)

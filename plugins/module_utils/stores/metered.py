@@ -37,6 +37,12 @@ class MeteredStore:
         with self._store.reader(name) as chunks:
             yield map(self._pass, chunks)
 
+    def write_file(self, name: str, data: bytes) -> None:
+        self._store.write_file(name, self._pass(data))
+
+    def read_file(self, name: str, limit: int) -> bytes:
+        return self._pass(self._store.read_file(name, limit))
+
     def _pass(self, data: bytes) -> bytes:
         self._count(len(data))
         return data

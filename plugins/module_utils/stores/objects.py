@@ -36,6 +36,10 @@ from .prefixes import describe_stray_character, list_lookalikes
 LOCK_PREFIX = LOCK.partition("{")[0]
 
 
+def get_content_type(key: str) -> str:
+    return "application/json" if key.endswith(MANIFEST_SUFFIX) else "application/octet-stream"
+
+
 class ObjectStore(ABC):
     """A prefix in a bucket or a container. A subclass adds the other methods of `Store`.
 
@@ -47,13 +51,14 @@ class ObjectStore(ABC):
         prefix = options.get("prefix", "").strip("/")
         self.prefix = f"{prefix}/" if prefix else ""
         self.label = f"{location}/{prefix}".rstrip("/")
+        self.log_key = options.get("log_key")
         self.timeout = options.get("timeout", TIMEOUT)
         self.ignored_names: list[str] = []
         """Snapshots that the last listing left out because of their names."""
 
     @abstractmethod
     def upload(self, key: str, *, is_manifest: bool) -> AbstractContextManager[Writer]:
-        """Create an object when the block succeeds. Only a manifest may replace an object."""
+        """Create an object when the block succeeds. Only a manifest or another small file may replace an object."""
 
     @abstractmethod
     def download(self, key: str) -> AbstractContextManager[Iterator[bytes]]:
@@ -153,25 +158,36 @@ class ObjectStore(ABC):
         return sizes
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
-        key = self._key(name) + MANIFEST_SUFFIX
-        with self.explain(f"write {name}{MANIFEST_SUFFIX}"), self.upload(key, is_manifest=True) as writer:
-            writer.write((json.dumps(manifest, indent=2, sort_keys=True) + "\n").encode())
+        check_name(name)
+        self.write_file(name + MANIFEST_SUFFIX, (json.dumps(manifest, indent=2, sort_keys=True) + "\n").encode())
 
-    def read_manifest(self, name: str) -> Optional[Manifest]:
+    def write_file(self, name: str, data: bytes) -> None:
+        with self.explain(f"write {name}"), self.upload(self.prefix + name, is_manifest=True) as writer:
+            writer.write(data)
+
+    def list_folder(self, folder: str) -> list[str]:
+        prefix = self.prefix + folder
+        return [key[len(prefix) :] for key in self.list_sizes(prefix, f"list {folder}")]
+
+    def read_file(self, name: str, limit: int) -> bytes:
         def read() -> bytes:
             data = bytearray()
             with download as chunks:
                 for chunk in chunks:
                     data += chunk
-                    if len(data) > MAX_LENGTH:
+                    if len(data) > limit:
                         break
             return bytes(data)
 
+        with self.explain(f"read {name}"):
+            download = self.download(self.prefix + name)
+            # The size limit does not end a response with endless chunk trailers, and they count as progress.
+            return finish_in_time(read, self.timeout)
+
+    def read_manifest(self, name: str) -> Optional[Manifest]:
+        check_name(name, reading=True)
         try:
-            with self.explain(f"read {name}{MANIFEST_SUFFIX}"):
-                download = self.download(self._key(name, reading=True) + MANIFEST_SUFFIX)
-                # The size limit does not end a response with endless chunk trailers, and they count as progress.
-                content = finish_in_time(read, self.timeout)
+            content = self.read_file(name + MANIFEST_SUFFIX, MAX_LENGTH)
         except StoreError as error:
             if self.is_missing(error):
                 return None
@@ -184,13 +200,17 @@ class ObjectStore(ABC):
 
     def delete(self, name: str) -> None:
         """See `Store`. In a versioned bucket, both objects remain as old versions until a lifecycle rule runs."""
-        for suffix in (MANIFEST_SUFFIX, ""):
-            try:
-                with self.explain(f"delete {name}{suffix}"):
-                    self.remove(self._key(name) + suffix)
-            except StoreError as error:
-                if not self.is_missing(error):
-                    raise
+        check_name(name)
+        self.delete_file(name + MANIFEST_SUFFIX)
+        self.delete_file(name)
+
+    def delete_file(self, name: str) -> None:
+        try:
+            with self.explain(f"delete {name}"):
+                self.remove(self.prefix + name)
+        except StoreError as error:
+            if not self.is_missing(error):
+                raise
 
     @contextmanager
     def _enter(self, manager: AbstractContextManager[Any], action: str) -> Iterator[Any]:

@@ -76,6 +76,7 @@ for _options in OPTIONS.values():
     _options.update(
         age_recipients={"type": "list", "elements": "str", "no_log": True},
         age_identity={"type": "str", "no_log": True},
+        log_key={"type": "str", "no_log": True},
         max_mib_per_second={"type": "int"},
     )
 

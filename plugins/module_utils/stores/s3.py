@@ -18,9 +18,9 @@ from ..base.errors import ManifestError, RefusedError, S3Error, S3RefusedError, 
 from ..base.times import seconds_until
 from ..net.deadline import SlowResponseError
 from ..snapshot.manifest import Manifest
-from ..snapshot.names import SUFFIX, cluster_in_name
+from ..snapshot.names import LOG_FOLDER, SUFFIX, cluster_in_name
 from .base import MANIFEST_SUFFIX, MAX_NAME_BYTES, StoredSnapshot, describe_object, is_valid_name, limit_size
-from .objects import ObjectStore
+from .objects import ObjectStore, get_content_type
 from .s3_client import Bucket, quote_safely
 from .s3_encryption import DEFAULT, find_substitute, get_attributes, is_chosen, is_refusal, open_for_tests
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
@@ -82,7 +82,7 @@ class S3Store(ObjectStore):
             # The manifest is small and often read, so it uses the standard storage class. It gets the same object lock
             # as the snapshot, because a snapshot without a manifest counts as not verified.
             yield (body := BytesIO())
-            attributes["ContentType"] = "application/json"
+            attributes["ContentType"] = get_content_type(key)
             put_object(self._bucket, key, f"write {name}", body, attributes, amend, replace=True)
             return
         attributes["ContentType"] = "application/gzip"
@@ -112,7 +112,8 @@ class S3Store(ObjectStore):
 
     def list_sizes(self, prefix: str, action: str, *, recursive: bool = False) -> dict[str, int]:
         sizes = {}
-        delimiter = {"Delimiter": "/"} if prefix == self.prefix and not recursive else {}
+        is_folder = prefix == self.prefix or prefix.startswith(f"{self.prefix}{LOG_FOLDER}/")
+        delimiter = {"Delimiter": "/"} if is_folder and not recursive else {}
         for page in self._bucket.list_pages("list_objects_v2", action, Prefix=prefix, **delimiter):
             self.clock_offset = seconds_until(page.get("ResponseMetadata", {}).get("HTTPHeaders", {}).get("date"))
             for entry in page.get("Contents", ()):

@@ -36,7 +36,7 @@ from .settings import PKI_TOKEN, Settings
 _Value = TypeVar("_Value")
 _SECRET_OPTIONS = (
     *("token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token", "secret_key", "session_token"),
-    *("service_account_key", "access_token", "account_key", "sas_token", "age_identity", "proxies"),
+    *("service_account_key", "access_token", "account_key", "sas_token", "age_identity", "log_key", "proxies"),
     "agent_proxies",
 )
 """Options of the login and of the stores."""
