@@ -6,9 +6,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import chain
 from pathlib import Path
 
-from .entries import Entry
+from ..snapshot.rewrite import open_snapshot
+from .entries import CHUNK_PREFIX, Entry
+from .machine import MAX_AHEAD, Machine
+from .state import make_digest, open_state
 
 
 def compare(source: Path, sha256: str, entries: Iterable[Entry], later: Path, directory: Path) -> str | None:
@@ -25,4 +29,26 @@ def compare(source: Path, sha256: str, entries: Iterable[Entry], later: Path, di
         SnapshotError: a snapshot has changed.
         RaftLogError, FileError, OSError: a file cannot be written or read.
     """
-    raise NotImplementedError
+    index, fingerprint = _read_fingerprint(later)
+    with open_state(directory) as state:
+        state.keeps_values = False
+        machine = Machine(state, source, sha256)
+        # The first step is the source itself, because an idle cluster writes no entries.
+        for _step in chain([None], machine.run(entries)):
+            if machine.position.index >= index and state.fingerprint == fingerprint:
+                return None
+            if machine.position.index >= index + MAX_AHEAD:
+                break
+    if machine.position.index < index:
+        return machine.reason or f"The log ends at index {machine.position.index}, but the snapshot has index {index}."
+    return f"The snapshot with index {index} has other keys or values than the earlier snapshot with its log."
+
+
+def _read_fingerprint(path: Path) -> tuple[int, int]:
+    """Return the index of a snapshot, and its `State.fingerprint`."""
+    fingerprint = 0
+    with open_snapshot(path) as snapshot:
+        for key, value, _size in snapshot.iter_entries():
+            if not key.startswith(CHUNK_PREFIX):
+                fingerprint ^= int.from_bytes(make_digest(key, value), "big")
+        return snapshot.meta["Index"], fingerprint

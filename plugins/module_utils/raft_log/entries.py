@@ -76,15 +76,15 @@ class Commands:
         self._term = 0
         self._parts: dict[int, dict[int, bytes]] = {}
 
-    def add_stored_parts(self, values: Iterable[bytes], term: int) -> None:
-        """Add the values below `CHUNK_PREFIX` of a snapshot of this term. Raises DataError."""
+    def add_stored_parts(self, values: Iterable[bytes], index: int, term: int) -> None:
+        """Add the values below `CHUNK_PREFIX` of a snapshot with this index and term. Raises UnknownOperationError."""
         self._term = term
         try:
             for part in map(load_json, values):
                 if part["Term"] == term:
                     self._parts.setdefault(part["OpNum"], {})[part["SequenceNum"]] = base64.b64decode(part["Data"])
         except (LookupError, TypeError, ValueError):
-            raise DataError("a stored part of a command has an unknown format") from None
+            raise UnknownOperationError(index, "a stored part of a command has an unknown format") from None
 
     def read(self, entry: Entry) -> list[Operation]:
         """Return the operations of the command that ends with this entry. Raises UnknownOperationError."""

@@ -7,21 +7,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from enum import Enum
 from pathlib import Path
 
+from ..base.times import format_time
 from ..snapshot.archive import SnapshotInfo
+from ..snapshot.rewrite import rewrite
 from .entries import Entry
+from .machine import Machine, Position, Stop
+from .mass_deletion import DeletionWatch
+from .state import open_state
 
-
-class Stop(Enum):
-    """The reason why a replay ended."""
-
-    END = "end"
-    GAP = "gap"
-    RESTORE = "restore"
-    UNKNOWN_OPERATION = "unknown_operation"
-    MASS_DELETION = "mass_deletion"
+__all__ = ["Replayed", "Stop", "replay"]
 
 
 @dataclass(frozen=True)
@@ -58,4 +54,19 @@ def replay(
         SnapshotError: the source has changed. Nothing is written.
         RaftLogError, FileError, OSError: a file cannot be written or read.
     """
-    raise NotImplementedError
+    with open_state(dest.parent) as state:
+        machine = Machine(state, source, sha256)
+        percent = 100 if max_key_loss_percent is None else max_key_loss_percent
+        end, stop, reason = _run(machine, entries, DeletionWatch(machine.position, state.count, percent))
+        changes = state.iter_changes(end.index)
+        meta = {"Index": end.index, "Term": end.term}
+        info = rewrite(source, sha256, changes, dest, growth=end.growth, meta=meta, written_at=int(end.time))
+    return Replayed(info, end.index, end.time, stop, reason)
+
+
+def _run(machine: Machine, entries: Iterable[Entry], watch: DeletionWatch) -> tuple[Position, Stop, str]:
+    for changes in machine.run(entries):
+        if loss := watch.add(machine.position, changes):
+            reason = f"A mass deletion follows: at {format_time(machine.position.time)}, the cluster had {loss}."
+            return watch.find_beginning(), Stop.MASS_DELETION, reason
+    return machine.position, machine.stop, machine.reason

@@ -27,6 +27,13 @@ _KEY_TAG = 0x0A
 _VALUE_TAG = 0x12
 
 
+def describe_key_loss(count: int, earlier_count: int, max_percent: float) -> str | None:
+    """Describe a loss of keys that is large enough to flag a snapshot, or return None."""
+    if count >= earlier_count * (1 - max_percent / 100):
+        return None
+    return f"{count} keys, down from {earlier_count} (a loss of more than {max_percent:g}%)"
+
+
 class EntryCounter:
     """Read state.bin in chunks and count its entries by the first part of their keys.
 

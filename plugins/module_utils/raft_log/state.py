@@ -1,0 +1,134 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The storage of a server during a replay: a checksum of each version of each key, in a temporary database."""
+
+from __future__ import annotations
+
+import hashlib
+import sqlite3
+import tempfile
+from collections.abc import Iterable, Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import IO, NamedTuple
+
+from ..snapshot.rewrite import encode_entry
+from .entries import CHUNK_PREFIX, PUT, Operation, RaftLogError
+
+DIGEST_SIZE = 16
+_SCHEMA = """
+    PRAGMA journal_mode = OFF;
+    PRAGMA synchronous = OFF;
+    PRAGMA cache_size = -16384;
+    CREATE TABLE versions (key, written, size, digest, place, PRIMARY KEY (key, written)) WITHOUT ROWID;
+    CREATE INDEX writes ON versions (written) WHERE written > 0;
+"""
+_AFTER_ALL = b"\xff"
+"""No key has this byte, because keys are UTF-8."""
+
+
+class Version(NamedTuple):
+    """The index that wrote a key (0 in the snapshot), its bytes in state.bin (0 if it is absent), and its checksum."""
+
+    written: int
+    size: int
+    digest: bytes
+
+
+def make_digest(key: bytes, value: bytes) -> bytes:
+    """Return the start of the checksum that OpenBao's transactions use."""
+    return hashlib.sha384(b"{%b}%b" % (key, value)).digest()[:DIGEST_SIZE]
+
+
+class State:
+    """The keys of a snapshot and the writes after it, without the parts of unfinished commands.
+
+    Attributes:
+        count: the number of keys.
+        growth: the bytes that state.bin has gained.
+        fingerprint: the XOR of the checksums of all keys.
+        stored_parts: the snapshot's values below `CHUNK_PREFIX`.
+    """
+
+    def __init__(self, database: sqlite3.Connection, values: IO[bytes]) -> None:
+        self._database, self._values = database, values
+        self._end = 0
+        self.count = self.growth = self.fingerprint = 0
+        self.stored_parts: dict[bytes, bytes] = {}
+        self.keeps_values = True
+
+    def load(self, entries: Iterable[tuple[bytes, bytes, int]]) -> None:
+        """Add the key, the value and the size of each entry of the snapshot."""
+        self._database.executemany("INSERT INTO versions VALUES (?, 0, ?, ?, 0)", self._count(entries))
+        for key in self.stored_parts:
+            self._database.execute("INSERT INTO versions VALUES (?, 1, 0, x'', 0)", (key,))
+
+    def _count(self, entries: Iterable[tuple[bytes, bytes, int]]) -> Iterator[tuple[bytearray, int, bytearray]]:
+        for key, value, size in entries:
+            if key.startswith(CHUNK_PREFIX):
+                self.stored_parts[key] = value
+                self.growth -= size
+                continue
+            digest = make_digest(key, value)
+            self.count += 1
+            self.fingerprint ^= int.from_bytes(digest, "big")
+            # sqlite3 searches for an adapter for each `bytes`, which doubles the time.
+            yield bytearray(key), size, bytearray(digest)
+
+    def get(self, key: bytes) -> Version:
+        """Return the newest version of a key."""
+        query = "SELECT written, size, digest FROM versions WHERE key = ? ORDER BY written DESC LIMIT 1"
+        row = self._database.execute(query, (key,)).fetchone()
+        return Version(*row) if row else Version(0, 0, b"")
+
+    def write(self, index: int, operation: Operation) -> int:
+        """Put or delete a key, and return the change of the number of keys."""
+        kind, key, value = operation
+        old = self.get(key)
+        data = digest = b""
+        if kind == PUT:
+            data, digest = encode_entry(key, value), make_digest(key, value)
+        row = (key, index, len(data), digest, self._end)
+        self._database.execute("INSERT OR REPLACE INTO versions VALUES (?, ?, ?, ?, ?)", row)
+        if self.keeps_values:
+            self._end += self._values.write(data)
+        added = bool(data) - bool(old.size)
+        self.count += added
+        self.growth += len(data) - old.size
+        self.fingerprint ^= int.from_bytes(old.digest, "big") ^ int.from_bytes(digest, "big")
+        return added
+
+    def has_write(self, prefix: bytes, after: int) -> bool:
+        """Return whether a key with a prefix was written after an index."""
+        query = "SELECT 1 FROM versions INDEXED BY writes WHERE written > ? AND written > 0 AND key >= ? AND key < ?"
+        return self._database.execute(query, (after, prefix, prefix + _AFTER_ALL)).fetchone() is not None
+
+    def iter_keys(self, prefix: bytes, first: bytes) -> Iterator[bytes]:
+        """Yield the existing keys with a prefix in their order, from `first` on."""
+        query = "SELECT key, size, max(written) FROM versions WHERE key >= ? AND key < ? GROUP BY key ORDER BY key"
+        return (key for key, size, _written in self._database.execute(query, (first, prefix + _AFTER_ALL)) if size)
+
+    def iter_changes(self, until: int) -> Iterator[tuple[bytes, bytes]]:
+        """Yield the changes up to an index, as `rewrite` takes them. No write may follow."""
+        # The plus sign keeps SQLite in the order of the keys, so it needs no room to sort.
+        query = (
+            "SELECT key, size, place, max(written) FROM versions WHERE +written BETWEEN 1 AND ? "
+            "GROUP BY key ORDER BY key"
+        )
+        for key, size, place, _written in self._database.execute(query, (until,)):
+            self._values.seek(place)
+            yield key, self._values.read(size)
+
+
+@contextmanager
+def open_state(directory: Path) -> Iterator[State]:
+    """Provide an empty state, with its files in the caller's work directory. Raises RaftLogError and OSError."""
+    # Not through base/: the files are new and private, and SQLite opens a database only by name.
+    with tempfile.NamedTemporaryFile(dir=directory) as file, tempfile.TemporaryFile(dir=directory) as values:
+        try:
+            with closing(sqlite3.connect(file.name)) as database:
+                database.executescript(_SCHEMA)
+                yield State(database, values)
+        except sqlite3.Error as error:
+            raise RaftLogError(f"Cannot replay the Raft log in {directory}: {error}. Check its free space.") from error
