@@ -1,11 +1,12 @@
 ---
-# List the snapshots that recover_vault can restore, newest first. Changes nothing.
+# List the snapshots that recover_vault can restore, newest first, and the periods of the archived log. Changes nothing.
 #
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e vault_store=s3://BUCKET/prod
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e vault_recovery_snapshot=/var/backups/vault/
 #
 # vault_store, vault_recovery_snapshot  Same as in recover_vault. A URL or a path selects its own store.
 # vault_snapshot_list_limit  Maximum number of snapshots to list. Default: 35.
+# vault_snapshot_list_events  START or START/END, such as 2027-01-04T14:00:00Z. Adds the notable changes of that period to the table.
 # vault_snapshot_list_json  Set to true to print JSON with the manifests instead of the table.
 
 - name: Check that --limit includes all required hosts
@@ -47,6 +48,7 @@
       custodes.security_dr.vault_snapshot_store_info:
         stores: "{{ __vault_snapshot_listed }}"
         limit: "{{ vault_snapshot_list_limit | default(35) }}"
+        events: "{{ vault_snapshot_list_events | default('') }}"
       register: __vault_snapshot_list
 
     - name: Show the snapshots

@@ -24,6 +24,12 @@ options:
       - Maximum number of snapshot copies to return. The module makes one request per copy to read its manifest.
     type: int
     default: 20
+  events:
+    description:
+      - Period whose notable changes to return, as C(START) or C(START/END), such as V(2027-01-04T14:00:00Z).
+      - The module downloads the archived Raft log of that period. The store needs C(log_key).
+    type: str
+    version_added: 1.2.0
 """
 
 EXAMPLES = r"""
@@ -61,8 +67,21 @@ snapshots:
       flagged: null
       problem: null
       manifest: {index: 4211, cluster_name: prod}
+periods:
+  description: Periods in which the archived Raft log lacks no segment. Only a replay finds a damaged segment.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{store: /srv/vault, start: "2027-01-04T09:00:01Z", end: "2027-01-04T14:10:00Z", authenticated: true}]
+events:
+  description: Changes of mounts, auth methods and policies, and mass deletions, in the period O(events).
+    C(recover_to) is the last second before the change.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{time: "2027-01-04T14:03:06Z", recover_to: "2027-01-04T14:03:06Z", description: policy admin deleted}]
 table:
-  description: The copies in RV(snapshots), formatted as lines for the terminal, newest first.
+  description: RV(snapshots), newest first, then RV(periods) and RV(events), formatted as lines for the terminal.
   returned: success
   type: list
   elements: str
@@ -98,14 +117,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.option
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
-        {**STORES_SPEC, "limit": {"type": "int", "default": 20}},
+        {**STORES_SPEC, "limit": {"type": "int", "default": 20}, "events": {"type": "str"}},
         vault=False,
         earlier_keys=RESULTS["vault_snapshot_store_info"],
     )
 
     def action() -> dict[str, object]:
         stores = [open_store(options) for options in module.params["stores"]]
-        summary = summarize_stores(stores, module.params["limit"], datetime.now(timezone.utc))
+        summary = summarize_stores(stores, module.params["limit"], datetime.now(timezone.utc), module.params["events"])
         for warning in describe_missing(stores) + describe_ignored(stores):
             module.warn(warning)
         return {"changed": False, **summary}

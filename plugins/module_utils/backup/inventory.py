@@ -43,6 +43,7 @@ class Inventory:
         unread: the other copies without a manifest. Their time is an estimate from the name, or UNKNOWN_TIME.
         ignored: sentences, by the label of the store, that name the folders and files that were not considered.
         unreachable: stores that could not be read, with ``store`` and ``problem``.
+        with_log: labels of the stores that have an archive of the Raft log.
     """
 
     own: list[Copy]
@@ -50,6 +51,7 @@ class Inventory:
     foreign: list[Copy] = field(default_factory=list)
     unread: list[Copy] = field(default_factory=list)
     ignored: dict[str, list[str]] = field(default_factory=dict)
+    with_log: list[str] = field(default_factory=list)
 
     @property
     def copies(self) -> list[Copy]:
@@ -108,6 +110,7 @@ def take_inventory(
             inventory.ignored[store.label] += _describe_prefix(store, listings[store.label])
     inventory.foreign.sort(key=order, reverse=True)
     inventory.unread.sort(key=order, reverse=True)
+    inventory.with_log = [label for label, listing in listings.items() if f"{LOG_FOLDER}/" in listing.folders]
     return inventory
 
 

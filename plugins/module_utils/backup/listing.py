@@ -12,6 +12,7 @@ from typing import Any
 
 from ..base.errors import FileError
 from ..base.text import escape_line
+from ..raft_log.listing import LogListing, parse_span
 from ..snapshot.names import UNKNOWN_TIME, format_taken_at
 from ..stores.base import Store
 from .catalog import (
@@ -27,15 +28,18 @@ from .inventory import take_inventory
 from .restore_tests import read_restore_test
 
 
-def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict[str, Any]:
+def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events: str | None = None) -> dict[str, Any]:
     """Return the snapshots and the state of the stores.
 
     Args:
         limit: maximum number of copies to describe. Each copy requires one request.
+        events: START or START/END, to list the notable changes in the archived log.
 
     Raises:
         FileError: no store can be read.
+        ConfigError: `events` is invalid.
     """
+    log = LogListing(parse_span(events) if events else None)
     inventory = take_inventory(stores, limit=max(limit, MAX_COMPARED))
     copies, unreachable = inventory.copies, inventory.unreachable
     # Newer snapshots of other tools may take up to half of a full list.
@@ -56,13 +60,22 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict
                 raise
     newest = newest or [copy for copy in inventory.foreign if copy.entry.taken_at != UNKNOWN_TIME]
     latest = next(map(_describe, sort_newest_first(newest, now, verified_only=False)), None)
+    for store in (store for store in stores if store.label in inventory.with_log):
+        try:
+            with isolate_store(store):
+                log.add(store, {copy.entry.name for copy in inventory.own if copy.store is store})
+        except FileError as error:
+            log.lines.append(f"The archived log was not listed completely. {error}")
     return {
+        "periods": log.periods,
+        "events": log.events,
         "latest": latest,
         "snapshots": sorted(
             descriptions, key=lambda snapshot: (not snapshot["verified"], snapshot["flagged"] is not None)
         ),
         "table": [
             *_format_table(descriptions, len(copies), now),
+            *log.format(),
             *(f"The store {label} was not listed completely. {escape_line(text)}" for label, text in problems.items()),
             *describe_missing(stores),
             *inventory.notes,

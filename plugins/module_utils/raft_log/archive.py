@@ -83,10 +83,18 @@ class Archive:
 
         Raises UnauthenticatedError if a chain names it, but may not be read.
         """
-        for notes in self._list_chains():
+        # An object lock keeps the versions that a thief of the store's key has deleted or overwritten.
+        archive = Archive(Segments(self.segments.store, with_hidden=True), self._may_read)
+        return archive._find(sha256, math.inf if until is None else until)
+
+    def _find(self, sha256: str, until: float) -> Reading | None:
+        chains = self._list_chains()
+        if self.segments.foreign and not chains:
+            raise ArchiveError(f"The log_key does not authenticate the archived log in {self.segments.store.label}.")
+        for notes in chains:
             for note in _select(notes, SNAPSHOT):
                 if sha256.startswith(note.start.mark) and self.read_member(note).sha256 == sha256:
-                    return self._read(note, notes, math.inf if until is None else until)
+                    return self._read(note, notes, until)
         return None
 
     def read_member(self, note: Segment) -> Member:
@@ -137,8 +145,8 @@ class Archive:
                 yield from (note for note in _select(notes, PROOF)[:-1] if note.time < before)
                 needed = min(old[-1].start.raft_index, old[-1].end.raft_index)
                 for hour in self.segments.list_hours(chain):
-                    if hour < old[-1].time // HOUR - 1:
-                        yield from (one for one in self.segments.list_hour(chain, hour) if one.end.raft_index <= needed)
+                    if hour.number < old[-1].time // HOUR - 1:
+                        yield from (one for one in self.segments.list_hour(hour) if one.end.raft_index <= needed)
 
     def _read(self, note: Segment, notes: Sequence[Segment], until: float) -> Reading:
         label = self.segments.store.label
@@ -157,7 +165,7 @@ class Archive:
     def _iter_backward(self, chain: str) -> Iterator[Segment]:
         for hour in reversed(self.segments.list_hours(chain)):
             # A deposed leader may still write empty segments at an old index.
-            listed = self.segments.list_hour(chain, hour)
+            listed = self.segments.list_hour(hour)
             yield from sorted(listed, key=lambda one: (one.end.raft_index, one.time), reverse=True)
 
     def _read_distrust(self, notes: Sequence[Segment]) -> str:

@@ -67,12 +67,13 @@ class Reading:
                 break
             if download and segment.end.raft_index > position.raft_index:
                 try:
-                    entries = _continue(position, segment, download.result())
+                    entries = download.result()
+                    _check_history(segment, entries, (position, self._note.end))
                 except FileError as error:
                     # Another node may have stored the same entries.
                     failure = error
                     continue
-                yield from entries
+                yield from (entry for entry, _after in entries if entry.index > position.raft_index)
                 position, failure = segment.end, None
             if segment.end == position:
                 self._reach(segment.time)
@@ -85,16 +86,16 @@ class Reading:
         first_hour = self._segments.read(note)[0]["hour"]
         hours = self._segments.list_hours(note.chain)
         listed: list[Segment] = []
-        for hour in (hour for hour in hours if hour >= first_hour):
-            listed += self._segments.list_hour(note.chain, hour)
+        for hour in (hour for hour in hours if hour.number >= first_hour):
+            listed += self._segments.list_hour(hour)
             if listed and listed[-1].time > self._until:
                 break
         self.archived_until = max(segment.time for segment in (note, *listed))
         # The snapshot was named a while after it was taken. Only the ancestors of that position are its history.
-        earlier = [hour for hour in hours if note.time // HOUR - 1 <= hour < first_hour]
+        earlier = [hour for hour in hours if note.time // HOUR - 1 <= hour.number < first_hour]
         position, ancestors = _trace_back(listed, note.end, base)
         while earlier and position.raft_index > base:
-            listed = self._segments.list_hour(note.chain, earlier.pop()) + listed
+            listed = self._segments.list_hour(earlier.pop()) + listed
             position, ancestors = _trace_back(listed, note.end, base)
         if position.raft_index > base:
             raise self._missing(base)
@@ -132,9 +133,9 @@ def _trace_back(listed: Sequence[Segment], position: Position, index: int) -> tu
     return position, way[::-1]
 
 
-def _continue(position: Position, segment: Segment, entries: Sequence[tuple[Entry, Position]]) -> list[Entry]:
-    """Return the segment's entries after the position. Raise ArchiveError if it does not pass through it."""
-    known = position.raft_index - segment.start.raft_index
-    if position != (entries[known - 1][1] if known else segment.start):
-        raise ArchiveError(f"{segment.name} continues another history than the Raft index {position.raft_index}.")
-    return [entry for entry, _position in entries[known:]]
+def _check_history(segment: Segment, entries: Sequence[tuple[Entry, Position]], known: Sequence[Position]) -> None:
+    """Raise ArchiveError if the segment has another mark at the index of a known position."""
+    marks = dict([segment.start, *(after for _entry, after in entries)])
+    for index, mark in known:
+        if marks.get(index, mark) != mark:
+            raise ArchiveError(f"{segment.name} belongs to another history at the Raft index {index}.")

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The stored format of the archive, version 1.
 
-    log/CHAIN/HOUR/TIME-entries-START-END-HASH-TAG    a segment with the entries after START, up to END
-    log/notes/CHAIN.TIME-KIND-START-END-HASH-TAG      a note: a snapshot, a proof, or the end of trust
+    log/CHAIN/HOUR-TAG/TIME-entries-START-END-HASH-TAG  a segment with the entries after START, up to END
+    log/notes/CHAIN.TIME-KIND-START-END-HASH-TAG        a note: a snapshot, a proof, or the end of trust
 
 HASH is the SHA-256 of the content, and TAG is the HMAC-SHA256 of the name before it. Both are cut to 128 bits. So a
 listing shows which objects are authentic, an object cannot be moved, and only the key's owner knows the next name.
@@ -20,6 +20,7 @@ import os
 import re
 import struct
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 from ..base.errors import FileError, NewerFormatError
@@ -38,9 +39,10 @@ _NOTES = f"{LOG_FOLDER}/notes/"
 _MAX_TIME = 10**10
 _ENTRY = struct.Struct(">QQBdII")
 """Index, term, kind, time, and the lengths of the data and of the extensions, which follow."""
+_HOUR_FOLDER = "[0-9]{7}-[0-9a-f]{32}/"
 _POSITION = r"([0-9]{1,20})\.([0-9a-f]{16})"
 _NAME = re.compile(
-    rf"{LOG_FOLDER}/(?:notes/)?([0-9]{{10}}-[0-9a-f]{{8}})(?:\.|/[0-9]{{7}}/)([0-9]{{13}})-([a-z]{{1,12}})"
+    rf"{LOG_FOLDER}/(?:notes/)?([0-9]{{10}}-[0-9a-f]{{8}})(?:\.|/{_HOUR_FOLDER})([0-9]{{13}})-([a-z]{{1,12}})"
     rf"-{_POSITION}-{_POSITION}-([0-9a-f]{{32}})-[0-9a-f]{{32}}"
 )
 _FIELDS: dict[str, dict[str, type]] = {
@@ -84,14 +86,24 @@ class Segment(NamedTuple):
     name: str = ""
 
 
+class Hour(NamedTuple):
+    """The folder with the segments of one hour, which is counted from 1970."""
+
+    number: int
+    folder: str
+
+
 class Segments:
     """The objects of the archive in one store. With the key, listings omit forged names. Raises FileError."""
 
-    def __init__(self, store: Store) -> None:
+    def __init__(self, store: Store, *, with_hidden: bool = False) -> None:
+        """`with_hidden` adds the objects that a deletion or an overwrite has hidden in a versioned bucket."""
         self.store = store
         self.key = bytes.fromhex(getattr(store, "log_key", None) or "")
-        self.foreign_count = 0
-        """Number of listed names that the key does not authenticate."""
+        self.foreign: set[str] = set()
+        """The listed names that the key does not authenticate."""
+        self._open_originals = getattr(store, "open_originals", None) if with_hidden else None
+        self._originals: dict[str, Store] = {}
 
     def write(self, segment: Segment, fields: Mapping[str, Any], entries: Iterable[Entry] = ()) -> None:
         if not self.key:
@@ -104,7 +116,7 @@ class Segments:
         if len(content) > MAX_BYTES:
             raise ArchiveError(f"Cannot archive {len(content)} bytes in one segment: the limit is {MAX_BYTES}.")
         if segment.kind == ENTRIES:
-            place = _get_folder(segment.chain, int(segment.time // HOUR))
+            place = self._sign(f"{LOG_FOLDER}/{segment.chain}/{int(segment.time // HOUR):07d}") + "/"
         else:
             place = f"{_NOTES}{segment.chain}."
         span = "-".join(f"{index}.{mark}" for index, mark in (segment.start, segment.end))
@@ -114,19 +126,18 @@ class Segments:
     def list_notes(self) -> list[Segment]:
         return self._list(_NOTES)
 
-    def list_hours(self, chain: str) -> list[int]:
-        """Return the hours since 1970 for which the chain has a folder, in order."""
-        names = self.store.list_folder(f"{LOG_FOLDER}/{chain}/")
-        return sorted(int(name[:-1]) for name in names if re.fullmatch("[0-9]{7}/", name))
+    def list_hours(self, chain: str) -> list[Hour]:
+        """Return the folders of a chain, oldest first."""
+        parent = f"{LOG_FOLDER}/{chain}/"
+        names = [name for name in self._list_names(parent) if re.fullmatch(_HOUR_FOLDER, name)]
+        return sorted(Hour(int(name[:7]), parent + name) for name in names if self._accept(parent + name[:-1]))
 
-    def list_hour(self, chain: str, hour: int) -> list[Segment]:
-        return [segment for segment in self._list(_get_folder(chain, hour)) if segment.kind == ENTRIES]
+    def list_hour(self, hour: Hour) -> list[Segment]:
+        return [segment for segment in self._list(hour.folder) if segment.kind == ENTRIES]
 
     def read(self, segment: Segment) -> tuple[dict[str, Any], bytes]:
         """Return the header and the stored body."""
-        content = self.store.read_file(segment.name, MAX_BYTES)
-        if _hash(content) != segment.digest:
-            raise self._damaged(segment, "its checksum is wrong")
+        content = self._read_any_version(segment)
         line, _newline, body = content.partition(b"\n")
         try:
             header = load_json(line, dict)
@@ -155,26 +166,48 @@ class Segments:
             raise self._damaged(segment, "its entries do not match its name")
         return entries
 
+    def _read_any_version(self, segment: Segment) -> bytes:
+        try:
+            return self._download(self.store, segment)
+        except FileError:
+            if originals := self._originals.get(segment.name.rpartition("/")[0] + "/"):
+                with suppress(FileError):
+                    return self._download(originals, segment)
+            raise
+
+    def _download(self, store: Store, segment: Segment) -> bytes:
+        content = store.read_file(segment.name, MAX_BYTES)
+        if _hash(content) != segment.digest:
+            raise self._damaged(segment, "its checksum is wrong")
+        return content
+
     def _list(self, folder: str) -> list[Segment]:
-        found = []
-        for name in self.store.list_folder(folder):
-            if (segment := _parse_name(folder + name)) is None:
-                continue
-            if self.key and not hmac.compare_digest(segment.name, self._sign(segment.name.rpartition("-")[0])):
-                self.foreign_count += 1
+        parsed = (_parse_name(folder + name) for name in self._list_names(folder))
+        return sorted(segment for segment in parsed if segment and self._accept(segment.name))
+
+    def _list_names(self, folder: str) -> set[str]:
+        names = set(self.store.list_folder(folder))
+        if self._open_originals:
+            try:
+                self._originals[folder] = self._open_originals(folder)
+            except (FileError, KeyError):
+                # Not every service has versions, and not every key may list them.
+                self._open_originals = None
             else:
-                found.append(segment)
-        return sorted(found)
+                names.update(self._originals[folder].list_folder(folder))
+        return names
+
+    def _accept(self, name: str) -> bool:
+        if self.key and not hmac.compare_digest(name, self._sign(name.rpartition("-")[0])):
+            self.foreign.add(name)
+            return False
+        return True
 
     def _sign(self, name: str) -> str:
         return f"{name}-{hmac.digest(self.key, name.encode(), 'sha256').hex()[:32]}"
 
     def _damaged(self, segment: Segment, reason: str) -> ArchiveError:
         return ArchiveError(f"{self.store.label}/{segment.name} is damaged or forged: {reason}.")
-
-
-def _get_folder(chain: str, hour: int) -> str:
-    return f"{LOG_FOLDER}/{chain}/{hour:07d}/"
 
 
 def _hash(content: bytes) -> str:

@@ -24,7 +24,7 @@ from .objects import ObjectStore, get_content_type
 from .s3_client import Bucket, quote_safely
 from .s3_encryption import DEFAULT, find_substitute, get_attributes, is_chosen, is_refusal, open_for_tests
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
-from .s3_versions import EarlierVersions, list_layers
+from .s3_versions import EarlierVersions, list_layers, list_originals
 
 Response = Mapping[str, Any]
 
@@ -128,6 +128,10 @@ class S3Store(ObjectStore):
     def open_earlier(self, since: datetime, start: str) -> list[Any]:
         layers = list_layers(self._bucket, self.prefix, since, start)
         return [EarlierVersions(self.options, self._bucket, layer) for layer in layers]
+
+    def open_originals(self, folder: str) -> EarlierVersions:
+        """Return a store with the first versions of the objects in a folder, including the deleted ones."""
+        return EarlierVersions(self.options, self._bucket, list_originals(self._bucket, self.prefix + folder))
 
     def remove(self, key: str) -> None:
         self._bucket.send("delete_object", f"delete {self._name(key)}", Key=key)

@@ -16,12 +16,14 @@ from datetime import datetime
 from typing import Any, NamedTuple
 
 from ..base.errors import S3Error, StoreError
-from ..snapshot.names import cluster_in_name, is_snapshot_name
+from ..snapshot.names import LOG_FOLDER, UNKNOWN_TIME, cluster_in_name, is_snapshot_name
 from .base import MANIFEST_SUFFIX, StoredSnapshot, Writer
 from .objects import ObjectStore
 from .s3_client import Bucket
 
 _CHUNK = 2**20
+_ACTION = "list the earlier versions"
+_AFTER_LOG = f"{LOG_FOLDER}/~"
 
 
 class Version(NamedTuple):
@@ -58,16 +60,30 @@ def list_layers(bucket: Bucket, prefix: str, since: datetime, start: str) -> lis
     return list(layers.values())
 
 
+def list_originals(bucket: Bucket, prefix: str) -> Layer:
+    """Return the first version of each object in a folder, and a placeholder for each folder. Raises StoreError."""
+    layer = {}
+    for page in bucket.list_pages("list_object_versions", _ACTION, Prefix=prefix, Delimiter="/"):
+        layer.update({one["Key"]: _parse_version(one) for one in page.get("Versions", ())})
+        layer.update({one["Prefix"]: Version("", 0, UNKNOWN_TIME, False) for one in page.get("CommonPrefixes", ())})
+    return layer
+
+
 def _list_versions(bucket: Bucket, prefix: str, start: str) -> dict[str, list[Version]]:
     """Return the versions of each key, newest first, as the service lists them."""
-    action = "list the earlier versions"
     position = {"KeyMarker": prefix + start} if start else {}
     versions: dict[str, list[Version]] = {}
-    for page in bucket.list_pages("list_object_versions", action, Prefix=prefix, **position):
+    for page in bucket.list_pages("list_object_versions", _ACTION, Prefix=prefix, **position):
         for one in page.get("Versions", ()):
-            version = Version(one["VersionId"], one["Size"], one["LastModified"], one["IsLatest"])
-            versions.setdefault(one["Key"], []).append(version)
+            versions.setdefault(one["Key"], []).append(_parse_version(one))
+        # The archived log can have millions of versions.
+        if start != _AFTER_LOG and page.get("NextKeyMarker", "").startswith(f"{prefix}{LOG_FOLDER}/"):
+            return {**versions, **_list_versions(bucket, prefix, _AFTER_LOG)}
     return versions
+
+
+def _parse_version(one: Mapping[str, Any]) -> Version:
+    return Version(one["VersionId"], one["Size"], one["LastModified"], one["IsLatest"])
 
 
 class EarlierVersions(ObjectStore):
@@ -80,6 +96,10 @@ class EarlierVersions(ObjectStore):
 
     def list_sizes(self, prefix: str, action: str, *, recursive: bool = False) -> dict[str, int]:  # noqa: ARG002
         return {key: version.size for key, version in self._layer.items() if key.startswith(prefix)}
+
+    def open_originals(self, folder: str) -> EarlierVersions:
+        """Return a store with the first versions of the objects in a folder, including the deleted ones."""
+        return EarlierVersions(self.options, self._bucket, list_originals(self._bucket, self.prefix + folder))
 
     def look_up(self, name: str) -> StoredSnapshot:
         raise StoreError(f"{self.label} has no earlier version of {name}.")
